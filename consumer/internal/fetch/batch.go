@@ -156,7 +156,8 @@ func checkRecords(raw []byte) recordSet {
 
 // newChunk builds a chunk from a response's valid batches, starting at the
 // requested offset. It returns nil if there are no such batches. It also sets
-// a.outline. The caller need not hold the fetcher's mutex.
+// a.outline, by which [Partition.advance] moves the fetch position without
+// decoding. The caller need not hold the fetcher's mutex.
 func newChunk(a *partitionRequest, readCommitted bool) *chunk {
 	r := a.response
 	raw := a.set.raw[:a.set.valid]
@@ -218,8 +219,9 @@ func (c *chunk) decode(budget int64, pool *records.Pool) (*Batch, error) {
 		c.raw = c.raw[len(b):]
 	}
 
-	// Records point into the chunk's buffer, so only its last Batch may return
-	// it.
+	// With Config.Reuse there is a pool, which gets out.buffers back after
+	// their use. Records point into the chunk's buffer, so only its last Batch
+	// may list that one.
 	if pool != nil && len(c.raw) == 0 {
 		out.buffers = append(out.buffers, c.buffer)
 	}

@@ -13,6 +13,11 @@ import (
 
 // A broker holds the request loops and connections for one Kafka broker. The
 // fetcher's mutex guards it.
+//
+// Each loop has one request in flight at a time. search looks up offsets by
+// time, and offsets does all other lookups. backlog fetches lagging partitions,
+// and poll long-polls the others. bridge polls a caught-up partition until the
+// next long poll includes it.
 type broker struct {
 	fetcher                                *Fetcher
 	node                                   int32
@@ -113,6 +118,7 @@ func (l *requestLoop) connect() error {
 	dialled, err := transport.Dial(fetcher.ended, fetcher.cfg.Sarama, addr, l.timeout.Get())
 	fetcher.mu.Lock()
 	if err != nil {
+		// A dial that has timed out gets more time at the next attempt.
 		l.timeout.Observe(0, err)
 		return err
 	}
@@ -144,6 +150,7 @@ func (l *requestLoop) release(failed bool) {
 		// that was cut would fail its next request at once.
 		borrowed.close()
 	default:
+		// The callback writes to this loop, and another may borrow the link.
 		borrowed.OnRecords = nil
 		borrowed.expiry.Reset(idleTimeout)
 		l.broker.spare = append(l.broker.spare, borrowed)
@@ -158,9 +165,10 @@ func (b *broker) closeSpare() {
 	b.spare = nil
 }
 
-// cut breaks all established connections, except those on which a loop other
-// than the stalled one is receiving a response. A partition that stalls again
-// and again would otherwise keep a slow response from ever completing.
+// cut breaks the connections after a partition has stalled in the given loop,
+// as any of them may be dead. It spares those on which another loop is
+// receiving a response. A partition that stalls again and again would otherwise
+// keep a slow response from ever completing.
 func (b *broker) cut(stalled *requestLoop) {
 	b.closeSpare()
 	for _, l := range []*requestLoop{b.offsets, b.search, b.backlog, b.poll, b.bridge} {

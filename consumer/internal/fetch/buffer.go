@@ -6,6 +6,12 @@ import (
 	"slices"
 )
 
+// A partition's reader is the one goroutine that takes its batches. Buffer
+// space stays charged to the partition while records are queued, and while the
+// reader holds them (p.held). A partition without room is full, and in no
+// request. It is also starved if only the limit for all partitions stops it.
+// Fetcher.route checks its room again, and then resumes fetching.
+
 // Three quarters of Config.Buffer go to whichever partitions prefetch first.
 // The rest is divided among all partitions, so that partitions with blocked
 // handlers cannot starve the others. Each partition gets one share for fetched
@@ -109,8 +115,11 @@ func (p *Partition) take() (*Batch, error) {
 // all of it.
 func (p *Partition) decodeNext() (*Batch, error) {
 	f := p.fetcher
+	// budget limits the memory for decompressed records.
 	c, budget := p.queue[0], min(f.share(), f.cfg.PartitionBuffer-p.bytes)
 
+	// The reader has passed the earlier records, so their timestamps can be
+	// kept more coarsely.
 	p.thinTimeline(c.next.Offset)
 	f.mu.Unlock()
 	b, err := c.decode(budget, f.pool)
@@ -137,6 +146,7 @@ func (p *Partition) decodeNext() (*Batch, error) {
 	}
 	p.held += b.Bytes
 
+	// With Config.Reuse, note the buffers that a later call may recycle.
 	if f.pool != nil {
 		p.lend(b)
 	}

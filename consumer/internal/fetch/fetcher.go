@@ -112,8 +112,9 @@ func (f *Fetcher) open(
 
 	f.parts[at] = p
 	// Cached metadata saves a request, but may describe a deleted topic of the
-	// same name. A partition that is not pinned would adopt that topic's id, so
-	// it waits for fresh metadata.
+	// same name. A pinned partition, whose topic id the caller has given,
+	// notices that. Any other would adopt the old id, so it waits for fresh
+	// metadata, unless the brokers report no ids.
 	if t := f.cfg.Metadata.Topic(at.Topic); t != nil && (p.pinned || t.ID == topicID{}) {
 		_ = f.adoptLeader(p, t) // after an error, f.route requests new metadata
 	}
@@ -141,8 +142,9 @@ func (f *Fetcher) Close() {
 	// No loop may use a session or a connection once they are closed below.
 	f.running.Wait()
 
-	// The brokers' sessions are closed in parallel. Wait is deferred first, so
-	// that it runs without the mutex.
+	// A broker keeps a fetch session in its cache until it is evicted, so end
+	// them all, in parallel. Wait is deferred first, so that it runs without
+	// the mutex.
 	var closing sync.WaitGroup
 	defer closing.Wait()
 	f.mu.Lock()
@@ -152,6 +154,9 @@ func (f *Fetcher) Close() {
 		if down[b] {
 			b.poll.session.id = 0 // do not wait for this broker
 		}
+		// The closer is a connection for that request, which PrepareClose may
+		// have opened already. With id 0, which means no session, close only
+		// disconnects it.
 		b.dialCloser()
 		if closer, id := b.closer, b.poll.session.id; closer != nil {
 			closing.Go(func() { closer.close(id) })

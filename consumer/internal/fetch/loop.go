@@ -42,8 +42,9 @@ type requestLoop struct {
 	sets []recordSet
 }
 
-// A queueEntry is a partition's place in a loop's queue. The next call of
-// [Fetcher.route] for the partition invalidates the entry.
+// A queueEntry is a partition's place in a loop's queue. A partition's turn is
+// a counter that rises whenever it is rescheduled or closed. That invalidates
+// its entries without a search of the queues.
 type queueEntry struct {
 	*Partition
 	issued uint64 // the partition's turn when it was queued
@@ -69,8 +70,9 @@ func (l *requestLoop) add(p *Partition) {
 		f.running.Go(l.run)
 	}
 
-	// The long poll in flight does not include p, so fetch p with short polls
-	// until the long poll returns.
+	// The long poll in flight does not include p, whose records could wait for
+	// up to MaxWait. So the bridge loop fetches p with short polls until the
+	// long poll returns.
 	if l == b.poll && l.inFlight {
 		b.bridge.add(p)
 	}
@@ -90,9 +92,9 @@ func (l *requestLoop) hasWork() bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 
-	// A session's partitions are not queued again, as the broker remembers
-	// them. running is cleared under the same lock, so a later add cannot miss
-	// that the goroutine has ended.
+	// The partitions of a fetch session (asks) are not queued again, as the
+	// broker remembers them. running is cleared under the same lock, so a later
+	// add cannot miss that the goroutine has ended.
 	l.queue = slices.DeleteFunc(l.queue, func(e queueEntry) bool { return !e.valid() })
 	l.running = len(l.queue) > 0 || l.session != nil && len(l.session.asks) > 0
 	if !l.running {

@@ -17,6 +17,11 @@ import (
 	"github.com/assignkit/assignkit/internal/kafka/transport"
 )
 
+// Fetcher.route schedules a partition's next request. If the partition has no
+// leader, route lists it in f.leaderless and signals f.lookupDue. p.replica is
+// the follower that a partition reads from, or noBroker if it reads from the
+// leader.
+
 // A topicID is a topic's UUID. It is zero with brokers before Kafka 2.8.
 type topicID = [16]byte
 
@@ -181,8 +186,9 @@ func (f *Fetcher) finishLookups(names []string, r *metadata.Response, failure er
 		}
 
 		err := f.adoptLeader(p, r.Topics[p.at.Topic])
-		// Only a leader ends the missing state. A recreated topic that has none
-		// yet would otherwise pass for the old one.
+		// The consumer renews no committed offset of a missing partition, as
+		// the commit could be stored for a recreated topic. Such a topic may
+		// have no leader yet, so only finding a leader ends the missing state.
 		p.missing = errors.Is(err, ErrMissing) || p.missing && err != nil
 		if err != nil {
 			f.reportAndRetry(p, err)
@@ -228,7 +234,8 @@ func (f *Fetcher) adoptLeader(part *Partition, topic *metadata.Topic) error {
 		return ErrMissing
 	case replaced && (part.pinned || part.mismatches < maxRetries):
 		// Another topic id may come from a stale broker, so it counts only once
-		// it has been seen repeatedly. A pinned partition never follows it.
+		// it has been seen repeatedly. A pinned partition never follows it: the
+		// caller has asked for one id, by Config.TopicID.
 		part.mismatches++
 		return errRecreated
 	case described.Leader < 0:
@@ -293,7 +300,8 @@ func (f *Fetcher) reviewLeader(p *Partition, t *metadata.Topic) {
 		f.leaveReplica(p)
 		f.route(p)
 	case time.Now().After(p.replicaUntil):
-		// The rack stays in the request, so that the leader chooses again.
+		// Unlike leaveReplica, this keeps the client's rack in the requests, so
+		// that the leader chooses a replica again.
 		p.replica, p.caughtUp = noBroker, false
 		f.route(p)
 	}

@@ -33,6 +33,11 @@ func (l *requestLoop) findOffsets() {
 
 	// The requests run without the mutex, so each query copies the state that
 	// it needs. Sorting keeps a topic's partitions together in a request.
+	//
+	// unchecked positions predate an election, starting ones are not resolved
+	// yet, and outside ones are out of range. timed holds the starting ones
+	// that begin at a time. An invalid entry's partition has been closed or
+	// rescheduled.
 	var unchecked, starting, timed, outside []*query
 	fetcher.mu.Lock()
 	all = slices.DeleteFunc(all, func(t queueEntry) bool { return !t.valid() })
@@ -123,8 +128,10 @@ func (l *requestLoop) apply(queries []*query, then func(*query)) {
 	}
 }
 
-// begin sets the partition's resolved start position. If no record is at or
-// after the start timestamp, the partition starts at the log end.
+// begin sets the partition's resolved start position, and queues an empty batch
+// that tells the reader of it. If no record is at or after the start timestamp,
+// the partition starts at the log end. The current leader has named the
+// position, so it needs no truncation check.
 func (p *Partition) begin(at, end Position) {
 	if at.Offset < 0 {
 		at = end

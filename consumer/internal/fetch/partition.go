@@ -198,7 +198,8 @@ func (p *Partition) State() State {
 		s.Answered = p.session.answered
 	}
 
-	// A partition that is queued for the loop's next request waits for this
+	// Progress lets the caller tell a slow response from a stalled one. A
+	// partition that is queued for the loop's next request waits for this
 	// response too. The broker's other responses say nothing about it.
 	if p.loop != nil && p.loop.link != nil {
 		s.Progress = p.loop.link.Progress()

@@ -5,6 +5,11 @@ import (
 	"slices"
 )
 
+// A partition's position, p.next, is the next offset to fetch. Its reader is
+// the goroutine that takes the queued records, and so trails the position.
+// p.checked is the leader epoch in which the position was last known to match
+// the leader's log.
+
 // An epochStart is the first fetched offset in a leader epoch.
 type epochStart struct {
 	epoch  int32
@@ -107,14 +112,17 @@ func (p *Partition) checkTruncation(end Position) {
 	f.report(report)
 
 	// The last leader may have rejected the position just before the election.
-	// The truncation explains that, and the reader must learn of it as one.
+	// The truncation explains that. With the flag left set, reset would not
+	// tell the reader where the logs diverge.
 	p.outOfRange = false
 	p.reset(end)
 }
 
 // handleOutOfRange applies Config.OutOfRange to an offset that the leader has
 // rejected. start is the log's start and end its high watermark. latest is
-// where [Latest] resumes: with ReadCommitted, the last stable offset.
+// where [Latest] resumes: with ReadCommitted, the last stable offset. It also
+// handles p.recreated, which means that the offset belongs to a deleted topic
+// of the same name.
 func (p *Partition) handleOutOfRange(start, end, latest Position) {
 	f := p.fetcher
 	report := OutOfRangeReport{Partition: p.at, Wanted: p.next.Offset, Start: start.Offset, End: end.Offset}
@@ -124,9 +132,12 @@ func (p *Partition) handleOutOfRange(start, end, latest Position) {
 	case p.recreated:
 		// Every record of the new topic is unread, whatever the policy.
 	case start.Offset <= report.Wanted && report.Wanted <= end.Offset:
-		// The offset is in the log now. A new leader may have rejected it while
-		// catching up, and a reset would skip or repeat records.
+		// The offset may have been beyond the log's end at the fetch, and
+		// producers have reached it since. Tiered storage also rejects an
+		// offset within the log if it finds no remote segment for it. Either
+		// way, a reset would skip or repeat records, so fetch again.
 		p.outOfRange = false
+		// Nothing else would report a partition that is stuck in this way.
 		if p.failures >= maxMissed {
 			p.noteError(fmt.Errorf("broker %d rejected offset %d, although it is within the log", p.leader,
 				report.Wanted))
@@ -134,7 +145,8 @@ func (p *Partition) handleOutOfRange(start, end, latest Position) {
 		f.retry(p)
 		return
 	case p.gapless && report.Wanted < start.Offset:
-		// The caller must learn of deleted records under any policy.
+		// A caller of OpenGapless must learn of deleted records under any
+		// policy.
 		failure = &DeletedError{From: report.Wanted, LogStart: start.Offset}
 	case f.cfg.OutOfRange == Latest, f.cfg.OutOfRange == Nearest && report.Wanted > end.Offset:
 		to = latest
@@ -155,24 +167,27 @@ func (p *Partition) handleOutOfRange(start, end, latest Position) {
 	f.route(p)
 }
 
-// reset moves the position after a truncation or an out-of-range error. The
-// current leader must have supplied the new position. Afterwards, p.epochs and
-// p.timeline describe only offsets before p.next, as they do after a fetch.
+// reset moves the position after a truncation, or after an out-of-range error
+// or a topic's recreation, which both set p.outOfRange. The current leader must
+// have supplied the new position.
 //
 // Queued records stay. The reader learns of the move from an empty batch that
 // follows them, so it sees the move in order.
 func (p *Partition) reset(to Position) {
-	// A rewind tells the reader that offsets will repeat, so that it lowers its
-	// commits. A recreated topic's offsets are unrelated to the old ones, even
-	// if they are higher. Only a truncation check shows where the logs diverge.
+	// rewind tells the reader that offsets will repeat, so that it lowers its
+	// commits. A recreated topic's offsets are unrelated to the old ones, so it
+	// rewinds even to a higher one. diverged tells it that the records before
+	// the new position are still valid, which only a truncation check shows.
 	notice := &chunk{rewind: to.Offset < p.next.Offset || p.recreated, diverged: !p.outOfRange}
 
 	// Epochs of lost records would make the next check find a truncation again.
 	// After an out-of-range error, none is known to match the leader's log.
 	p.epochs = slices.DeleteFunc(p.epochs, func(e epochStart) bool { return e.offset >= to.Offset || p.outOfRange })
 
-	// The timeline's offsets must ascend. With the old value of thinned, no
-	// marks would be merged until reading passes it again.
+	// The timeline maps fetched offsets to timestamps, in ascending order, so
+	// drop the offsets that will be fetched again. thinned is the offset at
+	// which its old entries were last merged. Left as it is, it would stop the
+	// merging until the reader passes that offset again.
 	p.timeline = p.timeline[:p.timeline.before(to.Offset)]
 	p.thinned = 0
 
@@ -181,7 +196,8 @@ func (p *Partition) reset(to Position) {
 	p.wasReset = true         // the queue is no longer one run of the log; see Covers
 	p.confirmed = false       // no fetch has tried the position yet
 
-	// Left set, these would send the partition to the offsets loop again.
+	// Left set, these would make Fetcher.route look up the log's range and
+	// reset the position again, instead of fetching.
 	p.outOfRange = false
 	p.recreated = false
 	p.queuePosition(notice)
@@ -193,6 +209,8 @@ func (p *Partition) reset(to Position) {
 func (p *Partition) Covers(at Position) bool {
 	p.fetcher.mu.Lock()
 	defer p.fetcher.mu.Unlock()
+	// After a reset, the queue need not hold every record from p.first, where
+	// reading began, up to p.next.
 	if p.wasReset || p.first.Offset == unknown || at.Offset < p.first.Offset || at.Offset > p.next.Offset {
 		return false
 	}

@@ -9,6 +9,11 @@ import (
 	"github.com/assignkit/assignkit/consumer/internal/wait"
 )
 
+// Three request loops fetch from each broker. The backlog loop fetches lagging
+// partitions. The poll loop long-polls those that have caught up, and alone has
+// an incremental fetch session (KIP-227). The bridge loop sends short polls for
+// a partition until the next long poll includes it.
+
 const (
 	firstWithTopicIDs = 13 // the first Fetch version with topic ids
 	// While a long poll is in flight, partitions that it does not include are
@@ -97,6 +102,8 @@ func (l *requestLoop) collect() *round {
 	fetcher.mu.Lock()
 	defer fetcher.mu.Unlock()
 
+	// A request in a session names only the changed partitions, unless it
+	// starts the session.
 	next := &round{request: l.newRequest()}
 	list := l.take(next.request.MaxBytes)
 	if s := l.session; s != nil {
@@ -188,9 +195,10 @@ func (l *requestLoop) take(maxBytes int32) []queueEntry {
 
 	for ; taken < len(l.queue) && len(list) < most; taken++ {
 		switch t := l.queue[taken]; {
-		case !t.valid():
+		case !t.valid(): // closed or rescheduled since it was queued
 		case !f.hasRoom(t.Partition):
-			// The buffer has filled since the partition was queued.
+			// The buffer has filled since the partition was queued, so route
+			// makes it wait for space.
 			f.route(t.Partition)
 		case len(list) > 0 && (t.alone || list[0].alone):
 			// After an oversized response, each of its partitions is fetched
@@ -214,7 +222,9 @@ func (l *requestLoop) partitionRequestFor(p *Partition, version int16) *partitio
 
 	var a *partitionRequest
 	if l.session != nil {
-		p.turn++ // stop the short polls that fetched the partition until now
+		// A new turn invalidates the partition's entries in other loops. That
+		// stops the short polls that fetched it until now.
+		p.turn++
 		a = l.session.add(p, k)
 	} else {
 		a = &partitionRequest{key: k}
@@ -222,6 +232,7 @@ func (l *requestLoop) partitionRequestFor(p *Partition, version int16) *partitio
 
 	a.queueEntry = queueEntry{p, p.turn}
 	a.offset, a.epoch = p.next.Offset, p.leaderEpoch
+	// neededBytes is the size of a record batch that the usual limit cut off.
 	a.limit = max(p.fetcher.cfg.PartitionBytes, p.neededBytes)
 	return a
 }

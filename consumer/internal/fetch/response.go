@@ -12,6 +12,15 @@ import (
 	"github.com/assignkit/assignkit/internal/kafka/transport"
 )
 
+// Fetcher.route schedules a partition's next request. One that has caught up
+// goes to the poll loop, which long-polls in a fetch session. A lagging one
+// goes to the backlog loop, whose requests do not wait for new records. A
+// request's entry is no longer valid once its partition is rescheduled or
+// closed, and its result is then ignored.
+//
+// p.replica is the follower that a partition reads from, or noBroker if it
+// reads from the leader.
+
 const (
 	// burstBytes is how much data for one partition in a response suggests that
 	// more records are arriving.
@@ -58,6 +67,7 @@ func (l *requestLoop) handleFailure(list []queueEntry, err error) {
 		case t.alone:
 			t.fail(t.next.Offset, fmt.Errorf("%w: %w", ErrTooLarge, err))
 		default:
+			// A session's responses are shared, so use the backlog loop.
 			t.alone, t.caughtUp = true, false
 			f.route(t.Partition)
 		}
@@ -150,9 +160,10 @@ func (l *requestLoop) match(r *round, response *kmsg.FetchResponse) (named []*pa
 	return named
 }
 
-// handleTopLevelError handles an error code of a whole fetch response. Brokers
-// evict sessions routinely, so a lost session is no failure of its partitions.
-// A rejected full fetch is one, or it would be repeated without a backoff.
+// handleTopLevelError handles an error code of a whole fetch response. Session
+// epoch 0 marks a full fetch, which starts a new session. Brokers evict
+// sessions routinely, so a lost session is no failure of its partitions. A
+// rejected full fetch is one, or it would be repeated without a backoff.
 func (l *requestLoop) handleTopLevelError(r *round, code sarama.KError) {
 	list := entriesOf(r.asks)
 	if s := l.session; s != nil {
@@ -234,8 +245,9 @@ func (l *requestLoop) noteOffsets(a *partitionRequest, now time.Time) {
 	if node < 0 || node == a.leader || l.broker.node != a.leader {
 		return
 	}
-	// Stay with a leader that withholds nothing if the replica is unknown.
-	// Sarama's mock broker names broker 0 in every response.
+	// Kafka sends no records when it names a replica, which must then be
+	// followed. But Sarama's mock broker names broker 0 in every response. So
+	// ignore a replica without an address if the leader withholds nothing.
 	withholds := a.chunk == nil && a.offset < a.readable
 	if withholds || f.cfg.Brokers.Addr(node) != "" {
 		a.replica, a.replicaUntil = node, now.Add(replicaLease)
@@ -257,6 +269,8 @@ func (l *requestLoop) handleEmpty(a *partitionRequest, guaranteed bool) {
 		// The leader has named a replica instead of sending records.
 		f.route(p)
 	case p.caughtUp:
+		// The position is valid, as it is the log's end. A partition that has
+		// only just caught up must move to the poll loop.
 		p.confirm()
 		if wasCaughtUp {
 			l.requeue(p)
@@ -315,7 +329,8 @@ func (l *requestLoop) handlePartitionError(a *partitionRequest) {
 		f.setLeader(p, hint.LeaderID, hint.LeaderEpoch)
 		f.route(p)
 	case code == sarama.ErrOffsetOutOfRange && p.replica == noBroker:
-		// Only the leader's word counts: a follower may merely lag.
+		// Only the leader's word counts: a follower may merely lag. With this
+		// flag, route looks up the log's range to apply Config.OutOfRange.
 		p.outOfRange = true
 		f.route(p)
 	case code == sarama.ErrInvalidMessage: // CORRUPT_MESSAGE

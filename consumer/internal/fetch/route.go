@@ -14,8 +14,10 @@ import (
 const maxRetries = 8
 
 // route decides what a partition does next: wait for metadata, wait for buffer
-// space, or join a request loop. It invalidates whatever the partition waited
-// for before, so it may be called at any time.
+// space, or join one of a broker's request loops. search and offsets look up
+// its position. backlog fetches it while it lags, and poll long-polls it in a
+// fetch session once it has caught up. route invalidates whatever the partition
+// waited for before, so it may be called at any time.
 func (f *Fetcher) route(p *Partition) {
 	if p.err != nil {
 		return
@@ -50,9 +52,9 @@ func (f *Fetcher) route(p *Partition) {
 	}
 }
 
-// move invalidates the partition's pending requests. It also removes the
-// partition from its fetch session, unless the partition stays in the same
-// [requestLoop].
+// move invalidates the partition's pending requests and timers, which remember
+// the value of p.turn. It also removes the partition from its fetch session,
+// unless the partition stays in the same [requestLoop].
 func (p *Partition) move(to *requestLoop) {
 	p.turn++
 	p.loop = to

@@ -91,7 +91,8 @@ func (s *session) prepare(changed []queueEntry, version int16) []queueEntry {
 }
 
 // add returns a partition's entry, and first makes one unless the session has
-// the partition under that key.
+// the partition under that key. The key changes when the session switches
+// between topic names and ids, or the topic gets another id.
 func (s *session) add(p *Partition, k key) *partitionRequest {
 	if p.session == s && p.inSession.key != k {
 		s.remove(p)
@@ -204,6 +205,7 @@ func (s *sessionCloser) run(ctx context.Context, b *broker) error {
 		return nil // no session is left to end
 	}
 
+	// The transport needs this callback for any Fetch response.
 	c.OnRecords = func([]byte) {}
 	_, err = transport.Do[*kmsg.FetchResponse](ctx, c, r, closeTimeout)
 	return err

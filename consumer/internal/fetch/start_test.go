@@ -172,8 +172,8 @@ func testGaplessFailsOnDeletedRecords(t *testing.T) {
 	}
 }
 
-// A broker briefly returns OFFSET_OUT_OF_RANGE for a valid offset, as a new
-// leader may while it catches up.
+// A broker returns OFFSET_OUT_OF_RANGE for an offset that the next lookup finds
+// in the log, as when producers reach that offset in between.
 func TestOutOfRangeForAMoment(t *testing.T) { embeddedtest.Virtual(t, testOutOfRangeForAMoment) }
 
 func testOutOfRangeForAMoment(t *testing.T) {

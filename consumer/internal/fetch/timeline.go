@@ -45,6 +45,7 @@ func (t timeline) before(offset int64) int {
 // stays small even if nobody calls TimeAt. It does so only every thinEvery
 // marks, as a merge visits them all. The caller must hold the mutex.
 func (p *Partition) thinTimeline(offset int64) {
+	// p.thinned is the reader's offset at the last merge.
 	n := p.timeline.before(offset)
 	if n-p.timeline.before(p.thinned) <= thinEvery {
 		return
