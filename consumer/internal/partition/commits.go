@@ -9,6 +9,15 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
+// An automatic commit is one that the member makes for a worker; the others are
+// the application's. With parallel handlers, records finish out of order. A
+// commit's offset is then the first unfinished record, and its metadata lists
+// the later ones that are finished. t.unordered holds such workers.
+//
+// A stored start is an offset that the member commits for a partition without
+// one, so that all its owners begin at the same place. opts.Guard tracks the
+// other commits, so that no such write overwrites them.
+
 // A Commit is an offset to send to the coordinator.
 type Commit struct {
 	wire.Offset
@@ -59,8 +68,9 @@ func (t *Table) Check(p strategy.TopicPartition, o callbacks.Offset) (wire.Offse
 
 // checkLocked is Check for a caller that holds t.mu.
 func (t *Table) checkLocked(p strategy.TopicPartition, o callbacks.Offset) (wire.Offset, error) {
-	// An abandoned handler's partition may have another owner by now. Once the
-	// member has a new worker for it, the commit may be that worker's.
+	// A handler that did not return in time was abandoned, and its partition
+	// may have another owner by now. Once the member has a new worker for the
+	// partition, the commit may be that worker's.
 	if e := t.entries[p]; e != nil && e.abandoned != nil && (e.worker == nil || e.worker == e.abandoned) {
 		return wire.Offset{}, callbacks.ErrNotOwned
 	}
@@ -101,8 +111,9 @@ func (t *Table) Admit(
 			c.Metadata = t.withFinished(w, o)
 		}
 		if e := t.entries[p]; e != nil && e.owned {
-			// Later automatic commits must not amend a lower offset than this
-			// one. Renewals need to know which deliveries it covers.
+			// Record the offset, so that no automatic commit overwrites it with
+			// a lower one just to update the metadata. covered lets Renewable
+			// tell whether records were delivered after this commit.
 			e.commits.request(c)
 			c.covered = offsetrule.Position{Epoch: e.epoch, Next: o.Offset}
 			if c.Rewind && e.worker != nil {
@@ -143,6 +154,8 @@ func (t *Table) Due(workers []*Worker, last bool) (list []Commit) {
 
 		c := Commit{Offset: o, Rewind: t.takeRewind(w.At), Worker: w}
 		if e := t.entries[w.At]; w.parallel != nil && e != nil && e.owned {
+			// complete is false if the size limit has cut off finished records.
+			// The next owner repeats those that the last commit omits.
 			var complete bool
 			c.Metadata, complete = set.Encode(e.commits.metadataFor(o.Offset), t.metadataLimit)
 			if last && !complete {
@@ -151,11 +164,13 @@ func (t *Table) Due(workers []*Worker, last bool) (list []Commit) {
 			}
 			e.commits.request(c)
 
-			// The last commit cannot rely on one in flight, which may yet be
+			// autoMetadata was last sent, and autoStored last confirmed. The
+			// last commit cannot rely on one in flight, which may yet be
 			// refused.
 			changed := c.Metadata != w.autoMetadata || last && c.Metadata != w.autoStored
-			// An amendment overwrites the stored offset, so it must not follow
-			// a commit of a higher one.
+			// An amendment stores new metadata, even for an unchanged offset.
+			// It overwrites the stored offset, so it must not follow a commit
+			// of a higher one. requested is the highest offset sent, plus one.
 			c.Amend = (changed || w.AutoCommitted == NoOffset) && o.Offset+1 == e.commits.requested
 		}
 
@@ -212,6 +227,7 @@ func (t *Table) Settle(c Commit, ok bool, whileOwned func()) {
 		}
 	}
 
+	// Due compares the last commit's metadata with this.
 	if ok && c.Worker != nil {
 		c.Worker.autoStored = c.Metadata
 	}
@@ -223,8 +239,8 @@ func (t *Table) Settle(c Commit, ok bool, whileOwned func()) {
 			c.Worker.AutoCommitted = NoOffset
 		}
 	} else if w := e.worker; w != nil && (c.Rewind || c.Offset.Offset >= w.Committed.Load()) {
-		// Only a rewind lowers the group's offset. Any other lower commit is
-		// ignored, although it succeeds.
+		// Only a rewind lowers the group's offset. The member does not send any
+		// other lower commit, although it reports success.
 		w.Committed.Store(max(NoOffset, c.Offset.Offset))
 		t.opts.Positions.Store(c.Offset)
 	}

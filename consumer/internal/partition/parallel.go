@@ -50,6 +50,7 @@ func (w *Worker) flush() bool {
 	if w.parallel == nil {
 		return true
 	}
+	// Flush returns early after a seek or Stop, with records still in flight.
 	w.parallel.Flush()
 	w.parallel.Drain()
 	return !w.Stopped() && w.Reading.Err() == nil
@@ -82,7 +83,8 @@ func (w *Worker) loadFinished() {
 // finishedSet returns the committable offset and the offset ranges that are
 // finished beyond it. It reads both atomically. If they did not match, the next
 // owner could repeat one record of a key but skip the following record. The
-// caller must hold w.mu.
+// caller must hold w.mu. With a pending seek (w.target), the ranges describe
+// the old position, so it returns only next.
 func (w *Worker) finishedSet(next int64) finished.Set {
 	if w.parallel != nil && w.target == nil {
 		if first, ranges := w.parallel.Ledger().Snapshot(); first != NoOffset {
@@ -160,6 +162,8 @@ func (h *commitHistory) inherit(offset int64, metadata string) {
 // broker has rejected c as too large. It returns false if there is nothing to
 // reduce: c had no metadata, or it repeated a manual commit.
 func (t *Table) ShrinkMetadata(c Commit) bool {
+	// Without parallel handlers, an automatic commit has metadata only if it
+	// repeats the application's last commit.
 	if c.Metadata == "" || c.Worker.parallel == nil {
 		return false
 	}

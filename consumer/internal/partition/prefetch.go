@@ -87,8 +87,9 @@ func (pf *prefetcher) open(parts []strategy.TopicPartition) {
 	for _, p := range parts {
 		r := pf.opts.startOf(p, offsets)
 		start := r.Start.Start
-		// The move may have been cancelled or completed during the request. The
-		// log's end is not prefetched, as it may have moved by the assignment.
+		// The move may have been cancelled or completed during the request. A
+		// partition whose offset was refused has no known start. The log's end
+		// is not prefetched, as it may have moved by the assignment.
 		_, open := pf.fetches[p]
 		if open || !pf.wanted[p] || offsets.Refused[p] != nil || start.From == callbacks.FromLatest {
 			continue

@@ -9,6 +9,11 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
+// A seek has two steps. Table.reposition raises the partition's seek epoch,
+// which invalidates the messages delivered so far, and sets the worker's
+// target. The seek is then pending, until the worker's goroutine follows it by
+// opening a fetch there. A log truncation raises the epoch too.
+
 // A Seeker is a delivered record whose handler seeks.
 type Seeker struct {
 	Worker *Worker
@@ -47,8 +52,9 @@ func (t *Table) seek(p strategy.TopicPartition, to callbacks.Start, by *Seeker) 
 		return nil, StaleSeek(p, "the partition was repositioned after this message was delivered")
 	}
 
-	// A parallel dispatcher may absorb the seek, and reposition the partition
-	// only later, or never.
+	// A parallel dispatcher may absorb the seek: it skips or repeats the
+	// records in its queue, which saves fetching them again. It then
+	// repositions the partition only later, or never.
 	w, epoch := e.worker, e.epoch
 	later := func() {
 		t.mu.Lock()
@@ -64,7 +70,8 @@ func (t *Table) seek(p strategy.TopicPartition, to callbacks.Start, by *Seeker) 
 	}
 	if !absorbed {
 		t.reposition(p, e, to)
-		// DiscardInFlight must tell a handler's seek from an operator's.
+		// DiscardInFlight must tell a handler's seek from an operator's. A
+		// handler seeks through its message, or on its own goroutine.
 		e.seekEpoch, e.seeker = e.epoch, ""
 		if by == nil {
 			e.seeker = process.GoroutineID()
@@ -241,6 +248,7 @@ func (w *Worker) followSeek() error {
 	}
 
 	// The new fetch does not know the log's start until its first response.
+	// Keep it, as a seek must not lower a transaction's offset below it.
 	w.logStart.Store(w.knownLogStart())
 	// A record that finished after the reset would count as progress at the new
 	// position.
@@ -255,6 +263,8 @@ func (w *Worker) followSeek() error {
 	w.target = nil
 	w.interrupted.Store(w.paused)
 
+	// Forget where the old fetch was (position), and which of its prefetched
+	// records the previous owner had processed (skip).
 	w.start = Start{Start: to}
 	w.position, w.skip = NoOffset, 0
 	w.reset(NoOffset)
@@ -314,7 +324,8 @@ func (w *Worker) callOnReset(batch *fetch.Batch) bool {
 	before := w.Target()
 	w.Dispatcher.Idle()
 
-	// OnReset may commit the lower offset.
+	// OnReset may commit the lower offset. So let the next commit rewind, even
+	// below the offset at which the partition resumed.
 	w.table.mu.Lock()
 	w.table.entry(w.At).rewind = true
 	w.table.mu.Unlock()
@@ -324,7 +335,8 @@ func (w *Worker) callOnReset(batch *fetch.Batch) bool {
 	proceed := w.table.opts.CallReset(w, w.onReset, reset)
 	if proceed && w.Target() != before {
 		// OnReset called Seek, and its offset refers to the log after the
-		// truncation.
+		// truncation. Drop the lost records' leader epochs, or the seek's fetch
+		// would use one and detect the truncation again.
 		w.Positions.Read(w.At, batch)
 	}
 	return proceed

@@ -17,6 +17,11 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
+// A seek is pending while w.target is set, and followed once the worker has
+// opened a fetch there. w.targetEpoch is the seek epoch that the latest seek
+// began. A partition can have only one fetch, so w.lookup is held to open one
+// for a seek.
+
 // latestSeek returns the worker's state after its latest seek, or its start.
 func (w *Worker) latestSeek() offsetrule.Seek {
 	w.mu.Lock()
@@ -190,12 +195,14 @@ func (t *Table) ResolveSeeks(
 func (t *Table) needsLookupLocked(w *Worker) bool {
 	e := t.entry(w.At)
 	if !t.opts.Transactional {
-		// The seek is not committed yet, and has no offset to commit.
+		// rewind stays set until a commit carries the seek. Without a due
+		// offset, that commit needs the lookup.
 		_, _, due := w.due()
 		return e.rewind && !due
 	}
 
-	// A transaction takes such a seek only if it leads back.
+	// A seek can only lower the offset that a transaction stores, so a target
+	// that lies ahead needs no lookup.
 	s := w.latestSeek()
 	unknown := s.To.From != callbacks.FromOffset && w.fetchStart() == NoOffset
 	return e.seeked && e.worker == w && unknown && s.MayLeadBack()

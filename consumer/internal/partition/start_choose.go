@@ -20,6 +20,10 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
+// A partition without a committed offset begins at its default start. The
+// member commits that start with a tag in the metadata, so that later owners
+// use the same one. Such a stored start is not progress of the application.
+
 // PendingInterval is the longest time between requests for a committed offset
 // that is pending in an open transaction.
 const PendingInterval = 500 * time.Millisecond
@@ -49,8 +53,8 @@ func (o *Options) fetchOffsets(
 ) (Offsets, error) {
 	committed, err := o.Client.CommittedWithin(ctx, parts, patience)
 	refused, err := groupclient.SplitRefusal(err)
-	// Each partition then waits and retries, as it does for a missing topic
-	// ACL.
+	// With OutlastsDenial, a missing group ACL does not end Run. Each partition
+	// waits and retries instead, as it does for a missing topic ACL.
 	if o.OutlastsDenial && errors.Is(err, sarama.ErrGroupAuthorizationFailed) {
 		refused = map[strategy.TopicPartition]error{}
 		for _, p := range parts {
@@ -72,9 +76,12 @@ func (o *Options) fetchOffsets(
 	offsets := Offsets{Committed: committed, Refused: refused, Pending: pending}
 	offsets.Starts = map[strategy.TopicPartition]starts.Start{}
 	for p, offset := range committed {
-		// A false leader epoch would look like a log truncation, and repeat
+		// Sarama's transactions and admin client commit leader epoch 0 for any
+		// record. A false epoch would look like a log truncation, and repeat
 		// records.
 		offset.LeaderEpoch = o.trustedEpoch(offset)
+		// Sarama commits in this group too, and would repeat this epoch with
+		// later offsets. ClearEpoch commits the offset again without it.
 		if o.Positions.NoEpochs && offset.LeaderEpoch != leaderepoch.None {
 			offset.LeaderEpoch = leaderepoch.None
 			o.ClearEpoch(p)
@@ -116,6 +123,8 @@ func (o *Offsets) ResolveStarts(
 		_, committed := o.Committed[p]
 		return committed || o.Refused[p] != nil || o.Pending[p] != nil
 	})
+	// The tracker is inactive if the default is the earliest offset, which is
+	// the same for every owner.
 	if t.Active() && len(parts) > 0 {
 		slices.SortFunc(parts, strategy.TopicPartition.Compare)
 		o.Result, err = t.Resolve(ctx, parts, patience)

@@ -10,6 +10,11 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
+// A partition without a committed offset begins at the start that OnAssign
+// sets, or else at the default start. opts.Starts commits it, so that later
+// owners use the same one. In set, the zero value FromCommitted means that
+// OnAssign has set no start.
+
 // Track begins to track the partitions' positions, so that OnAssign can commit.
 func (t *Table) Track(parts []strategy.TopicPartition, offsets Offsets) {
 	for _, p := range parts {
@@ -45,6 +50,8 @@ func (t *Table) SetStarts(
 		committed, ok := offsets.Committed[part]
 		entry.onReset = onReset
 		entry.hasStart = true
+		// Later commits need the previous owner's: automatic ones keep its
+		// metadata, and a renewal repeats it so that it does not expire.
 		entry.commits.inherit(committed.Offset, committed.Metadata)
 		entry.inheritOffset(committed.Offset, committed.LeaderEpoch, committed.Metadata, ok)
 
@@ -104,7 +111,8 @@ func (o *Options) logUncommitted(start callbacks.Start, parts ...strategy.TopicP
 
 // resumeAt makes commits fail if they are below the offset at which a partition
 // resumes. Such commits come from an earlier period in which the member owned
-// the partition.
+// the partition. A Sarama handler (Marks) is exempt, as its ResetOffset may go
+// lower.
 func (o *Options) resumeAt(p strategy.TopicPartition, offset int64) {
 	if !o.Marks {
 		o.Positions.setFloor(p, offset)
@@ -134,8 +142,8 @@ func (w *Worker) commitStart() {
 		return
 	}
 
-	// A prefetch may have begun before the start. The fetch's leader epoch then
-	// belongs to another offset.
+	// A prefetch may have begun before the start, which is then w.skip. The
+	// fetch's leader epoch then belongs to another offset.
 	o := w.Positions.Offset(w.At, max(first.Offset, w.skip))
 	if o.Offset == first.Offset {
 		o.LeaderEpoch = first.Epoch
@@ -156,9 +164,11 @@ func (w *Worker) reviewStart(f *fetch.Partition, b *fetch.Batch) {
 	}
 }
 
-// AwaitsEnds reports whether a record that is written now could still precede
-// the start of an assigned partition. A member that reads some partitions
-// answers only for those, so that a rebalance does not make it unready.
+// AwaitsEnds reports whether an assigned partition is to start at its log's
+// end, which has not been looked up yet. A record that is written now could
+// then be skipped, so the member is not ready. A member that reads some
+// partitions answers only for those, so that a rebalance does not make it
+// unready.
 func (t *Table) AwaitsEnds(assigned []strategy.TopicPartition) bool {
 	workers := t.Workers()
 	if len(workers) == 0 {

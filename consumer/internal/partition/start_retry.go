@@ -30,7 +30,9 @@ func (w *Worker) awaitStart() bool {
 			w.mu.Lock()
 			w.start, waiting = r.Start, false
 			w.mu.Unlock()
-			// This is what SetStarts does for a start that is known in time.
+			// As SetStarts does for a start that is known in time, track the
+			// position from here. If the start is a committed offset (Resumed),
+			// also reject commits below it.
 			opts.beginAt(w.At, r)
 			if r.Resumed {
 				w.Committed.Store(r.Offset)
@@ -39,7 +41,7 @@ func (w *Worker) awaitStart() bool {
 			} else {
 				opts.logUncommitted(opts.Starts.Default(w.At), w.At)
 			}
-		case <-w.changed:
+		case <-w.changed: // a pause or a seek
 		case <-w.Reading.Done():
 			return false
 		}

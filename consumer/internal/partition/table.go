@@ -165,6 +165,7 @@ func (t *Table) Remove(parts []strategy.TopicPartition) (owned []strategy.TopicP
 		t.prune(p)
 	}
 
+	// A partition that never got a worker may still have a prefetch open.
 	t.prefetcher.drop(parts)
 	return owned
 }
@@ -210,7 +211,9 @@ func (t *Table) Start(parts []strategy.TopicPartition) {
 		}
 		worker.Pause(entry.paused || t.allPaused)
 		worker.SeekEpoch.Store(entry.epoch)
-		// A SeekEpoch above targetEpoch would look like a truncation.
+		// Seeks and truncations both raise SeekEpoch, but only seeks set
+		// targetEpoch. Without this, an early seek would pass for a truncation,
+		// and not limit the offset that a transaction stores.
 		if entry.seeked {
 			worker.targetEpoch = entry.epoch
 		}

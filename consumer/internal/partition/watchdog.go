@@ -175,8 +175,8 @@ func (w *Watchdog) checkFetch(now time.Time, part *Partition, seen *observation)
 
 	if silence := now.Sub(seen.healthySince); silence >= w.StalledAfter {
 		seen.stalled = true
-		// Set the flag first: a worker reopens a closed fetch only if it is
-		// set.
+		// Abandon closes the fetch and breaks its broker's connections. Set the
+		// flag first: a worker reopens a closed fetch only if it is set.
 		part.restarted.Store(true)
 		current.Abandon()
 		w.Restarted(part.At, silence, current.State().Next)

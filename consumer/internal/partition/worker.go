@@ -14,6 +14,10 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
+// A seek is pending while w.target is set, until the worker's goroutine opens a
+// fetch there. A prefetch is a fetch that the member opened before the
+// partition moved to it, and may begin before the worker's start.
+
 // These errors are the cancellation causes of a worker's Handlers context.
 var (
 	ErrLost      = errors.New("the partition was lost")
@@ -176,8 +180,11 @@ func (w *Worker) run(previous *Worker) {
 		// a transaction marker would always show lag. A pending seek overrides
 		// this offset.
 		w.advance(batch.Next)
+		// With buffer reuse, a batch's buffers are recycled only when the next
+		// batch is taken. A paused partition takes none, so Keep leaves them to
+		// the garbage collector.
 		if w.Interrupted() {
-			batch.Keep() // or a paused partition would hold its finished buffers
+			batch.Keep()
 		}
 	}
 }
@@ -193,8 +200,9 @@ func (w *Worker) closeFetch() {
 // deliver dispatches a batch's records until the partition is repositioned. It
 // returns false if the worker must stop.
 func (w *Worker) deliver(b *fetch.Batch) bool {
-	// Wait for a write of the partition's start. It could otherwise overwrite
-	// an offset that the handler commits in a transaction.
+	// The member commits the start of a partition that has no offset. Wait for
+	// such a commit, which could otherwise overwrite an offset that the handler
+	// commits in a transaction.
 	if !w.table.opts.Guard.BeginDelivery(w.Reading, w.At) {
 		return false
 	}
@@ -267,7 +275,8 @@ func (w *Worker) Next(ctx context.Context) (*fetch.Batch, error) {
 		f := w.Fetch.Load()
 		b, err := w.Take(ctx, f)
 		if err != nil {
-			// A seek and shutdown close the fetch too, and must not reopen it
+			// The watchdog sets restarted before it closes a stalled fetch. A
+			// seek and shutdown close the fetch too, and must not reopen it
 			// here.
 			if !isClosed(err) || !w.restarted.Swap(false) {
 				return nil, err
@@ -278,6 +287,7 @@ func (w *Worker) Next(ctx context.Context) (*fetch.Batch, error) {
 			continue
 		}
 
+		// Rewind marks an empty batch that reports a shorter or recreated log.
 		if !b.Rewind {
 			w.Positions.Read(w.At, b)
 			w.reviewStart(f, b)
