@@ -19,6 +19,11 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
+// A start is where a partition without a committed offset begins. An added
+// partition, which appeared after the group subscribed, starts at its first
+// offset. The others use the configured start. Resolving a start turns it into
+// an offset.
+
 // A Start is a position that means the same whenever reading begins.
 type Start struct {
 	callbacks.Start
@@ -74,7 +79,9 @@ func (t *Tracker) lookUp(
 		case resolved: // a concurrent lookup came first
 		case l.err == nil:
 			l.topic.resolved[p.Partition] = l.position
-		case p.Partition >= l.topic.firstSeen: // the member saw it appear, so it begins at 0
+		case p.Partition >= l.topic.firstSeen:
+			// The lookup has failed, but this member saw the partition appear,
+			// so its log begins at 0.
 			l.topic.resolved[p.Partition] = position{epoch: -1, added: true}
 		default:
 			failed[p] = l.err
@@ -95,6 +102,8 @@ func (t *Tracker) prepare(
 	lookups = map[strategy.TopicPartition]*lookup{}
 	for _, p := range parts {
 		s := t.topicLocked(p.Topic)
+		// With Options.ReaderFindsEnd, the partition's own fetch looks up the
+		// log's end.
 		if _, ok := s.start(p.Partition); ok || t.leftToReader(s, p) {
 			continue
 		}
@@ -112,7 +121,8 @@ func (t *Tracker) prepare(
 			continue
 		default:
 			// The group has begun this topic before. Its end may have been
-			// lower then, which is worth a warning.
+			// lower then, which is worth a warning. With manual commits that is
+			// expected, as starts are not stored at first.
 			l.late = s.offsets != noOffsets && !t.opts.Manual
 		}
 		l.err = sarama.ErrLeaderNotAvailable // until a leader responds

@@ -15,6 +15,11 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
+// A start is where a partition without a committed offset begins. It is stored
+// as an ordinary commit, with a tag as its metadata. An added partition
+// appeared after the group subscribed, and starts at its first offset. The
+// others are original. An override is a start that the application has set.
+
 // tagPrefix begins the commit metadata of a stored start. The number of the
 // topic's first added partition follows. Older members write the same text
 // with offset -1, as a marker. The format must stay compatible.
@@ -95,8 +100,10 @@ func (t *Tracker) fetchPartitions(ctx context.Context, parts []strategy.TopicPar
 	defer t.mu.Unlock()
 	for _, tp := range strategy.ByTopic(parts) {
 		s := asked[tp.Topic]
-		// Only a topic's first response decides whether to guess. Later commits
-		// may be those of members that started together with this one.
+		// If the group had commits before this member subscribed, the member
+		// guesses that the partitions without one were added. Only a topic's
+		// first response decides that. Later commits may be those of members
+		// that started together with this one.
 		answered := s.note(tp, f, t.opts.Stored)
 		if !answered || s.checked() {
 			continue
@@ -151,8 +158,9 @@ func (t *topic) note(
 				stored(part)
 			}
 			t.hasOffset[number] = true
-			// An original partition's start is stored only if the application
-			// resumes, so the topic's other starts are due too.
+			// With manual commits, an original partition's start is stored only
+			// once the application has shown that it resumes from commits. So
+			// the topic's other starts are to be stored too.
 			t.resumes = t.resumes || number < firstAdded
 			t.written[number] = wire.Offset{
 				Offset: offset.Offset, LeaderEpoch: offset.LeaderEpoch, Metadata: offset.Metadata,
@@ -173,7 +181,8 @@ func (t *topic) noteCommit(partition int32) {
 }
 
 // Resumes records that the application wants to resume in a topic, although it
-// may have committed nothing yet. The topic's starts are then due.
+// may have committed nothing yet. With manual commits, the starts of original
+// partitions are stored only after such a sign, or a commit.
 func (t *Tracker) Resumes(name string) {
 	if !t.Active() {
 		return

@@ -13,6 +13,12 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
+// A start is where a partition without a committed offset begins. Its owner
+// resolves it to an offset, and stores it as a commit, so that later owners use
+// the same one. An added partition, which appeared after the group subscribed,
+// starts at its first offset. The reader is a partition's own fetch, which
+// looks up the log's end if Options.ReaderFindsEnd is set.
+
 var (
 	errStoring   = errors.New("the coordinator has not stored it yet")
 	errCommitted = errors.New("an offset has just been committed")
@@ -173,6 +179,8 @@ func (t *Tracker) Override(ctx context.Context, o wire.Offset) {
 	s.hasOffset[o.Partition] = false
 	t.mu.Unlock()
 
+	// With manual commits, the start may not be due for storing yet. Flush
+	// stores it once it is.
 	if len(t.Due(parts)) == 0 {
 		return
 	}
@@ -253,10 +261,14 @@ func (t *Tracker) WarnOfAge(p strategy.TopicPartition, written time.Time) {
 		return
 	}
 	old := t.filter([]strategy.TopicPartition{p}, func(s *topic, p strategy.TopicPartition) bool {
-		isNew := s.firstKnown == 0 && !s.isGuess(p.Partition) // a guess has its own warning
+		// A topic is new if even partition 0 counts as added. A guess has its
+		// own warning.
+		isNew := s.firstKnown == 0 && !s.isGuess(p.Partition)
 		if !isNew || s.warnedOfAge {
 			return false
 		}
+		// A new topic's records cannot be much older than the moment at which
+		// the member first found it without offsets.
 		s.warnedOfAge = s.unstartedAt.Sub(written) > oldAge
 		return s.warnedOfAge
 	})

@@ -15,6 +15,12 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
+// A start is where a partition without a committed offset begins. To store it
+// is to commit it, so that later owners use the same one. Kafka has no
+// conditional commit, so the guard tracks the application's commits, and
+// refuses a write that could overwrite one. An override is a start that the
+// application has set.
+
 // Due returns the partitions whose start should be stored, but is not.
 func (t *Tracker) Due(parts []strategy.TopicPartition) []strategy.TopicPartition {
 	if !t.StoresOverrides() {
@@ -151,13 +157,15 @@ func (t *Tracker) beginWrites(guard *commitguard.Guard, f fetched, parts []strat
 
 		at := s.resolved[p.Partition]
 		o := wire.Offset{TopicPartition: p, TopicID: s.ID, Offset: at.offset, LeaderEpoch: at.epoch}
+		// Sarama would repeat the epoch with later offsets, which then looks
+		// like a log truncation.
 		if t.opts.NoLeaderEpochs {
 			o.LeaderEpoch = -1
 		}
 		// The tag tells a start from the application's progress, and tells
-		// later members which partitions were added. With transactions, the
-		// application's own start counts as progress, and is marked as their
-		// commits are.
+		// later members which partitions were added. With transactions, an
+		// override counts as progress, so it gets the metadata of a
+		// transaction's commit instead.
 		o.Metadata = tagPrefix + strconv.Itoa(int(s.firstAdded()))
 		if at.override && t.opts.Transactional {
 			o.Metadata = commitguard.NewMark()
@@ -182,8 +190,8 @@ func (t *Tracker) endWrites(guard *commitguard.Guard, writes []write, codes []wi
 		s.offsets = max(s.offsets, tags)
 		s.hasOffset[o.Partition] = true
 		s.written[o.Partition] = o.Offset
-		// While an override is listed, fetches take the stored start for an
-		// outdated one.
+		// While an override is listed, topic.note takes any stored start for
+		// one that it must still replace, and it would be written again.
 		if s.resolved[o.Partition].override {
 			delete(s.resolved, o.Partition)
 		}

@@ -17,6 +17,12 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
+// A start is where a partition without a committed offset begins. Normally its
+// owner stores it, as a commit. An added partition, which appeared after the
+// group subscribed, starts at its first offset. If that is not stored, a later
+// member may take it for an original partition, and skip records by using the
+// configured start.
+
 // ownerPatience is how long a start is left to its owner, which stores it
 // within a few round trips unless it has died.
 const ownerPatience = 5 * time.Second
@@ -32,10 +38,13 @@ type unstoredSince struct {
 // storeOverdue stores the first offsets of added partitions that their owners
 // have left unstored within one generation. The member may be the only one that
 // knows them to be added. If the commit is late, it may lower an owner's
-// offset, which the owner's renewal repairs.
+// offset. The owner repairs that by committing its offset again; see
+// offsetrule.Schedule.
 func (t *Tracker) storeOverdue(ctx context.Context) {
 	sender, isMember := t.opts.Sender()
-	if !isMember || !t.Active() || t.opts.Waiting() { // running members know earlier starts
+	// Waiting means that this member is new, and lets running members store the
+	// starts first, as they may know earlier ones.
+	if !isMember || !t.Active() || t.opts.Waiting() {
 		return
 	}
 
@@ -51,6 +60,7 @@ func (t *Tracker) storeOverdue(ctx context.Context) {
 		return t.opts.Group.CommitAs(ctx, sender, offsets)
 	}
 
+	// A start whose lookup fails is not written. A later call tries again.
 	t.lookUp(ctx, overdue, fallbackTimeout)
 	err := t.storeIfLacking(ctx, writer{commit, t.opts.Guard}, overdue, overdue)
 	if err != nil && ctx.Err() == nil {
@@ -107,7 +117,8 @@ func (t *Tracker) StoreBeforeLeaving(ctx context.Context, reserve Reserve) {
 			"error", err)
 	}
 
-	// Other members may have stored some starts, which then need no lookup.
+	// Other members may have stored some starts, which then need no lookup. If
+	// this fetch fails, the starts are left to StoreAfterLeaving.
 	_, err = t.fetchInTime(ctx, t.unstoredAdded())
 	t.lookUp(ctx, t.unstoredAdded(), fallbackTimeout)
 
@@ -143,10 +154,13 @@ func (t *Tracker) StoreAfterLeaving(ctx context.Context, owned []strategy.TopicP
 		if !contains(owned, p) {
 			return s.skipsNothing(p.Partition)
 		}
-		return s.isAdded(p.Partition) || s.offsets != noOffsets // otherwise another member may know that it is new
+		// If the topic has no offset at all, another member may know that it is
+		// new. Storing the configured start would then skip records.
+		return s.isAdded(p.Partition) || s.offsets != noOffsets
 	})
 
-	// The application has ended, and the member's earlier commits are void.
+	// Use an empty guard, which refuses no write. The application has ended,
+	// and an empty group accepts no late commit of this member.
 	err := t.storeIfLacking(ctx, writer{t.opts.Group.CommitOutside, &commitguard.Guard{}}, parts, parts)
 
 	// If a topic has any offset, the next member can tell which partitions were

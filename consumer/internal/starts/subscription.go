@@ -13,6 +13,13 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
+// A start is where a partition without a committed offset begins. An added
+// partition, which appeared after the group subscribed, starts at its first
+// offset. An original one uses the configured start. A topic's baseline is its
+// first added partition, as a member knows it. A member guesses if it found
+// commits before it subscribed, and no other member knows better: it then takes
+// all partitions without an offset for added.
+
 // RefreshTimeout is how long the tracker may delay a join or a metadata
 // refresh.
 const RefreshTimeout = 5 * time.Second
@@ -91,7 +98,10 @@ func (t *Tracker) Check(ctx context.Context, names []string) []strategy.TopicPar
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for _, s := range asked {
-		s.state = max(s.state, denied) // an assignment reports a refusal, and other topics need not wait for its end
+		// Any response ends the wait to subscribe, even a refusal. The refusal
+		// is reported once the partitions are assigned, and other topics need
+		// not wait for its end.
+		s.state = max(s.state, denied)
 	}
 	return slices.SortedFunc(maps.Keys(f.lacking), strategy.TopicPartition.Compare)
 }
@@ -164,8 +174,9 @@ func (t *Tracker) Unstarted() (list []Unstarted) {
 }
 
 // Baselines returns each topic's first added partition, which the member
-// reports to the leader when it joins. It returns nil if all partitions start
-// at their first offset anyway.
+// reports to the leader when it joins. selector identifies the member's
+// subscription, so that the leader can compare members that have the same one.
+// Baselines returns nil if all partitions start at their first offset anyway.
 func (t *Tracker) Baselines(selector uint64, names []string) *protocol.Baselines {
 	if !t.Active() {
 		return nil
