@@ -19,11 +19,10 @@ func Decode(line []byte) (*strategy.Group, error) {
 	return decode(line, strategy.MaxPartitions)
 }
 
-// DecodeValid is like [Decode], for text that has passed [jsonread.Check]. The
-// readers of larger documents use it to avoid a second check.
-func DecodeValid(text []byte) (*strategy.Group, error) {
+// Read is like [Decode], for the next value of a larger document.
+func Read(r *jsonread.Reader) (*strategy.Group, error) {
 	d := decoder{limit: strategy.MaxPartitions}
-	return d.decodeValid(text)
+	return d.read(r)
 }
 
 // decode is like Decode, with a custom limit on the total number of partitions.
@@ -36,13 +35,14 @@ func (d *decoder) decode(line []byte) (*strategy.Group, error) {
 	if err := checkSyntax(line); err != nil {
 		return nil, err
 	}
-	return d.decodeValid(line)
+	r := &jsonread.Reader{Names: map[string]string{}}
+	r.Reset(line)
+	return d.read(r)
 }
 
-func (d *decoder) decodeValid(line []byte) (*strategy.Group, error) {
-	d.Reader = &jsonread.Reader{Names: map[string]string{}}
+func (d *decoder) read(r *jsonread.Reader) (*strategy.Group, error) {
+	d.Reader = r
 	d.topicList.Names = d.Names
-	d.Reset(line)
 	if d.Peek() != '{' {
 		return nil, d.Expected("an object with topics and members")
 	}
@@ -113,6 +113,8 @@ func (d *decoder) group() error {
 	}
 
 	// The topics are known now, so go back to the fields that were skipped.
+	// The first reader must stay after the group, for its caller.
+	d.Reader = &jsonread.Reader{Names: d.Names}
 	for _, key := range topicFields {
 		text, present := deferred[key]
 		if !present {

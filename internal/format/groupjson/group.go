@@ -35,11 +35,18 @@ func AppendGroup(dst []byte, group *strategy.Group) []byte {
 	}
 
 	dst = append(dst, `},"members":[`...)
+	var subscription []byte
 	for i := range group.Members {
 		if i > 0 {
 			dst = append(dst, ',')
 		}
-		dst = appendMember(dst, &group.Members[i])
+
+		// Subscriptions are most of a large group, and mostly equal.
+		member := &group.Members[i]
+		if i == 0 || !slices.Equal(member.Topics, group.Members[i-1].Topics) {
+			subscription = appendStrings(subscription[:0], member.Topics)
+		}
+		dst = appendMember(dst, member, subscription)
 	}
 	dst = append(dst, ']')
 
@@ -88,8 +95,8 @@ func appendByTopic[T any](
 }
 
 // appendMember appends a member's object, without the optional fields that are
-// unset.
-func appendMember(dst []byte, member *strategy.Member) []byte {
+// unset. subscription is the member's topics as JSON.
+func appendMember(dst []byte, member *strategy.Member, subscription []byte) []byte {
 	dst = append(dst, `{"id":`...)
 	dst = AppendString(dst, member.ID)
 	text := func(key, value string) {
@@ -102,7 +109,7 @@ func appendMember(dst []byte, member *strategy.Member) []byte {
 	text("rack", member.Rack)
 
 	dst = append(dst, `,"topics":`...)
-	dst = appendStrings(dst, member.Topics)
+	dst = append(dst, subscription...)
 	if len(member.Owned) > 0 {
 		dst = append(dst, `,"owned":`...)
 		dst = append(dst, '{')

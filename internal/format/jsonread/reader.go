@@ -70,6 +70,12 @@ func (r *Reader) Reset(text []byte) {
 // Peek returns the kind of the next value or closing bracket.
 func (r *Reader) Peek() jsontext.Kind { return r.decoder.PeekKind() }
 
+// Offset returns the position of the next value, in bytes.
+func (r *Reader) Offset() int {
+	rest := r.text[r.decoder.InputOffset():]
+	return len(r.text) - len(bytes.TrimLeft(rest, ",: \t\r\n"))
+}
+
 // Value consumes a value of any type, and returns it as a part of the text.
 func (r *Reader) Value() []byte {
 	value, _ := r.decoder.ReadValue() // the text has passed Check

@@ -174,9 +174,10 @@ func (d *decoder) asked() (*strategy.Group, error) {
 	if d.Null() {
 		return nil, nil
 	}
-	g, err := groupjson.DecodeValid(d.Value())
+	start := d.Offset()
+	g, err := groupjson.Read(&d.Reader)
 	if err != nil {
-		return nil, d.Invalid("%v", err)
+		return nil, jsonread.Errorf(start, "%v", err)
 	}
 	return g, nil
 }
