@@ -198,11 +198,9 @@ func (b *builder) noted(g *Generation, n *Note) {
 
 // compare finds the members that joined, left or changed their metadata.
 func (b *builder) compare(g *Generation, note *Note) {
-	was := map[string]*Member{}
+	var was map[string]*Member
 	if b.before != nil {
-		for _, m := range b.before.Members {
-			was[m.Key()] = m
-		}
+		was = b.before.byKey()
 	}
 	for _, m := range g.Members {
 		old := was[m.Key()]

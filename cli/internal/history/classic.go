@@ -18,9 +18,25 @@ import (
 // whole group.
 type classic struct {
 	members map[string]*classicMember // the last generation's members, by id
-	texts   map[string]string
+	texts   texts
 	lists   *subscriptions
 	since   time.Time // state timestamp of the last record
+
+	// An assignor such as range passes the same assignments from member to
+	// member, so each is decoded once.
+	assignments     map[string]*classicAssignment // by their stored bytes
+	assignmentBytes int                           // the size of those keys
+}
+
+// maxAssignmentBytes bounds the assignments that outlive their dropped
+// generations.
+const maxAssignmentBytes = 1 << 20
+
+// A classicAssignment is a decoded assignment, which members may share.
+type classicAssignment struct {
+	partitions []strategy.TopicPartitions
+	role       deploy.Role
+	problem    string
 }
 
 // A classicMember caches a decoded member with its raw bytes, because most
@@ -30,12 +46,15 @@ type classicMember struct {
 	member                   *Member
 }
 
-func newClassic() *classic { return &classic{texts: map[string]string{}, lists: newSubscriptions()} }
+func newClassic() *classic {
+	return &classic{texts: texts{}, lists: newSubscriptions(), assignments: map[string]*classicAssignment{}}
+}
 
 func (c *classic) snapshot(g *grouplog.GroupValue, at time.Time, offset int64) *Snapshot {
 	s := &Snapshot{
-		Generation: g.Generation, Time: g.Since, Offset: offset, Protocol: Classic, Type: c.intern(g.ProtocolType),
-		Assignor: c.intern(g.Protocol), Leader: c.intern(g.Leader), Members: make([]*Member, 0, len(g.Members)),
+		Generation: g.Generation, Time: g.Since, Offset: offset, Protocol: Classic,
+		Type: c.texts.intern(g.ProtocolType), Assignor: c.texts.intern(g.Protocol), Leader: c.texts.intern(g.Leader),
+		Members: make([]*Member, 0, len(g.Members)),
 	}
 	if g.Since.IsZero() || g.Since.Equal(c.since) { // a static member's restart keeps the old state timestamp
 		s.Time = at
@@ -47,8 +66,9 @@ func (c *classic) snapshot(g *grouplog.GroupValue, at time.Time, offset int64) *
 		if now[m.ID] != nil {
 			continue // ignore duplicates
 		}
-		now[m.ID] = c.member(m, g.ProtocolType)
-		s.Members = append(s.Members, now[m.ID].member)
+		decoded := c.member(m, g.ProtocolType)
+		now[m.ID] = decoded
+		s.Members = append(s.Members, decoded.member)
 	}
 	c.members = now
 	slices.SortFunc(s.Members, compareMembers)
@@ -60,19 +80,32 @@ func compareMembers(a, b *Member) int { return cmp.Compare(a.ID, b.ID) }
 // member decodes a member, and reuses the previous value if nothing changed.
 func (c *classic) member(m *grouplog.GroupMember, of string) *classicMember {
 	was := c.members[m.ID]
-	if was != nil && bytes.Equal(was.subscription, m.Subscription) && bytes.Equal(was.assignment, m.Assignment) &&
-		sameMetadata(was.member, m) {
+	if was == nil || !bytes.Equal(was.subscription, m.Subscription) || !sameMetadata(was.member, m) {
+		return c.decode(m, of, was)
+	}
+	if bytes.Equal(was.assignment, m.Assignment) {
 		return was
 	}
-	n := &Member{ID: c.intern(m.ID), InstanceID: c.intern(m.InstanceID), ClientID: c.intern(m.ClientID),
-		Host: c.intern(m.Host), Session: m.SessionTimeout, Rebalance: m.RebalanceTimeout}
-	if of == "consumer" {
-		c.decode(n, m, was)
+
+	// Malformed data is decoded again, which yields its problem.
+	if of != "consumer" || was.member.Problem != "" {
+		return c.decode(m, of, was)
 	}
-	if was != nil && same(was.member, n) {
-		n = was.member
+
+	// Only the assignment differs. Earlier snapshots keep the previous Member.
+	reassigned := *was.member
+	c.decodeAssignment(&reassigned, m.Assignment)
+	was.update(&reassigned, m.Assignment)
+	return was
+}
+
+// update stores the member and its raw assignment. It keeps the previous Member
+// if that is equal, so that snapshots share it.
+func (m *classicMember) update(member *Member, assignment []byte) {
+	if m.member == nil || !same(m.member, member) {
+		m.member = member
 	}
-	return &classicMember{subscription: bytes.Clone(m.Subscription), assignment: bytes.Clone(m.Assignment), member: n}
+	m.assignment = append(m.assignment[:0], assignment...)
 }
 
 func sameMetadata(was *Member, m *grouplog.GroupMember) bool {
@@ -80,31 +113,25 @@ func sameMetadata(was *Member, m *grouplog.GroupMember) bool {
 		was.Session == m.SessionTimeout && was.Rebalance == m.RebalanceTimeout
 }
 
-// decode fills in member from its stored subscription and assignment. previous
-// is the same member in the last generation, or nil.
-func (c *classic) decode(member *Member, stored *grouplog.GroupMember, previous *classicMember) {
-	// Malformed data is decoded again, which yields its problem.
-	reusable := previous != nil && previous.member.Problem == ""
-
-	if reusable && bytes.Equal(previous.subscription, stored.Subscription) {
-		was := previous.member
-		member.Capacity = was.Capacity
-		member.Draining = was.Draining
-		member.Labels = was.Labels
-		member.Started = was.Started
-		member.Policy = was.Policy
-		member.Rack = was.Rack
-		member.Topics = was.Topics
-	} else {
-		c.decodeSubscription(member, stored.Subscription)
+// decode decodes a whole member into cached, which is its entry in the last
+// generation, or nil.
+func (c *classic) decode(stored *grouplog.GroupMember, protocolType string, cached *classicMember) *classicMember {
+	member := &Member{
+		ID: c.texts.intern(stored.ID), InstanceID: c.texts.intern(stored.InstanceID),
+		ClientID: c.texts.intern(stored.ClientID), Host: c.texts.intern(stored.Host),
+		Session: stored.SessionTimeout, Rebalance: stored.RebalanceTimeout,
 	}
-
-	if reusable && bytes.Equal(previous.assignment, stored.Assignment) {
-		member.Assigned = previous.member.Assigned
-		member.Deploy = previous.member.Deploy
-	} else {
+	if protocolType == "consumer" {
+		c.decodeSubscription(member, stored.Subscription)
 		c.decodeAssignment(member, stored.Assignment)
 	}
+
+	if cached == nil {
+		cached = &classicMember{}
+	}
+	cached.subscription = append(cached.subscription[:0], stored.Subscription...)
+	cached.update(member, stored.Assignment)
+	return cached
 }
 
 func (c *classic) decodeSubscription(member *Member, stored []byte) {
@@ -119,35 +146,44 @@ func (c *classic) decodeSubscription(member *Member, stored []byte) {
 		member.Draining = data.Draining
 		member.Labels = data.Labels
 		member.Started = data.Started
-		member.Policy = c.intern(data.Policy)
+		member.Policy = c.texts.intern(data.Policy)
 		subscription.Rack = cmp.Or(data.Rack, subscription.Rack)
 	}
 
-	member.Rack = c.intern(subscription.Rack)
+	member.Rack = c.texts.intern(subscription.Rack)
 	member.Topics = c.lists.sorted(subscription.Topics)
 }
 
 func (c *classic) decodeAssignment(member *Member, stored []byte) {
-	assignment, err := protocol.DecodeAssignment(stored)
-	if err != nil {
-		member.Problem = err.Error()
-	}
-	member.Deploy = deploy.DecodeRole(assignment.UserData)
-	member.Assigned = normalise(assignment.Partitions)
-	for i := range member.Assigned {
-		member.Assigned[i].Topic = c.intern(member.Assigned[i].Topic)
-	}
+	assignment := c.assignment(stored)
+	member.Assigned = assignment.partitions
+	member.Deploy = assignment.role
+	member.Problem = cmp.Or(assignment.problem, member.Problem)
 }
 
-// intern deduplicates strings to save memory.
-func (c *classic) intern(text string) string {
-	if known, ok := c.texts[text]; ok {
+func (c *classic) assignment(stored []byte) *classicAssignment {
+	if known := c.assignments[string(stored)]; known != nil {
 		return known
 	}
-	if len(c.texts) < 1<<16 {
-		c.texts[text] = text
+
+	decoded, err := protocol.DecodeAssignment(stored)
+	assignment := &classicAssignment{
+		partitions: normalise(decoded.Partitions), role: deploy.DecodeRole(decoded.UserData),
 	}
-	return text
+	if err != nil {
+		assignment.problem = err.Error()
+	}
+	for i := range assignment.partitions {
+		assignment.partitions[i].Topic = c.texts.intern(assignment.partitions[i].Topic)
+	}
+
+	if c.assignmentBytes > maxAssignmentBytes {
+		clear(c.assignments)
+		c.assignmentBytes = 0
+	}
+	c.assignments[string(stored)] = assignment
+	c.assignmentBytes += len(stored)
+	return assignment
 }
 
 // same compares all fields of two members.

@@ -53,7 +53,10 @@ func (c *consumer) add(record *grouplog.Record, written time.Time, offset int64)
 		if value == nil {
 			delete(c.members, record.Member)
 		} else if m := c.member(record.Member); m != nil {
-			m.meta = value.Member
+			// The record's own copy of the topics would outweigh all the rest.
+			meta := *value.Member
+			meta.Topics = c.lists.sorted(meta.Topics)
+			m.meta = &meta
 			m.current = nil
 			c.subscribe(value.Member)
 		}
@@ -118,6 +121,7 @@ func (c *consumer) emptiedAt(epoch int32) bool {
 
 func (c *consumer) snapshot(epoch int32, at time.Time, offset int64) *Snapshot {
 	s := &Snapshot{Generation: epoch, Time: at, Offset: offset, Protocol: Consumer}
+	s.Members = slices.Grow(s.Members, len(c.members))
 	wanted := map[string]int{}
 	for id, m := range c.members {
 		if m.meta == nil {
@@ -126,7 +130,7 @@ func (c *consumer) snapshot(epoch int32, at time.Time, offset int64) *Snapshot {
 		if m.current == nil {
 			m.current = &Member{
 				ID: id, InstanceID: m.meta.InstanceID, ClientID: m.meta.ClientID, Host: m.meta.Host, Rack: m.meta.Rack,
-				Topics: c.lists.sorted(m.meta.Topics), Pattern: m.meta.Pattern,
+				Topics: m.meta.Topics, Pattern: m.meta.Pattern,
 				Session: m.meta.SessionTimeout, Rebalance: m.meta.RebalanceTimeout, Assigned: m.target,
 			}
 		}

@@ -39,6 +39,18 @@ type Snapshot struct {
 	Settled time.Time
 }
 
+// byKey returns the members by [Member.Key], in a new map. s may be nil.
+func (s *Snapshot) byKey() map[string]*Member {
+	if s == nil {
+		return nil
+	}
+	members := make(map[string]*Member, len(s.Members))
+	for _, m := range s.Members {
+		members[m.Key()] = m
+	}
+	return members
+}
+
 // A Member is a group member in one snapshot.
 type Member struct {
 	ID, InstanceID, ClientID, Host, Rack string

@@ -1,7 +1,7 @@
 package history
 
 import (
-	"maps"
+	"cmp"
 	"slices"
 
 	"github.com/assignkit/assignkit/internal/group/protocol"
@@ -12,12 +12,13 @@ import (
 // is unassigned between two cooperative rounds keeps its last owner, so that
 // its move counts once.
 type tracker struct {
-	topics map[string]*trackedTopic
-	number map[string]int32 // member number by [Member.Key]
-	ids    []string         // each member's latest ID, indexed by member number
-	step   int32
-	room   int    // how many more partitions can be tracked within maxTracked
-	moves  []Move // the buffer of the last change
+	topics  map[string]*trackedTopic
+	number  map[string]int32 // member number by [Member.Key]
+	members []trackedMember  // indexed by member number
+	present []int32          // the number of each member of the last snapshot
+	step    int32
+	room    int    // how many more partitions can be tracked within maxTracked
+	moves   []Move // the buffer of the last change
 
 	subscribers subscribers
 }
@@ -31,6 +32,18 @@ type trackedTopic struct {
 	owner []int32 // each partition's owner as a member number, or -1 if unowned
 	held  []int32 // the last step in which each partition had an owner
 	reads bool    // the topic has a subscriber in this step
+	known int32   // the partition count before this step, or -1 if the topic is new
+}
+
+// A trackedMember is a member as of the last step in which it was in the group.
+type trackedMember struct {
+	*Member
+	step int32
+
+	// topics has the topic of each entry of resolved.Assigned. Most members do
+	// not change from one snapshot to the next, and need no lookups.
+	topics   []*trackedTopic
+	resolved *Member
 }
 
 func newTracker() *tracker {
@@ -61,7 +74,9 @@ func (t *tracker) follow(snapshot *Snapshot) change {
 
 	// If the snapshot lists no topics, give infers their sizes from the
 	// assigned partitions.
-	before := t.sizes()
+	for _, topic := range t.topics {
+		topic.known = int32(len(topic.owner))
+	}
 	if snapshot.Topics != nil {
 		t.setTopics(snapshot.Topics)
 	}
@@ -72,18 +87,17 @@ func (t *tracker) follow(snapshot *Snapshot) change {
 	for name, topic := range t.topics {
 		topic.reads = t.subscribers.topics[name] > 0
 	}
-	present := make(map[int32]*Member, len(snapshot.Members))
+	t.present = t.present[:0]
 	for _, m := range snapshot.Members {
-		present[t.member(m)] = m
+		t.present = append(t.present, t.member(m))
 	}
 
-	for _, m := range snapshot.Members {
-		to := t.number[m.Key()]
-		for i := range m.Assigned {
-			t.give(&changes, &m.Assigned[i], to, present)
+	for i, m := range snapshot.Members {
+		for k, topic := range t.assignedTopics(t.present[i], m) {
+			t.give(&changes, topic, &m.Assigned[k], t.present[i])
 		}
 	}
-	changes.grown = t.growth(before)
+	changes.grown = t.growth()
 
 	// give has marked every assigned partition with this step.
 	for _, topic := range t.topics {
@@ -109,13 +123,18 @@ func (t *tracker) setTopics(topics []strategy.Topic) {
 		name := topics[i].Name
 		t.topics[name] = gone[name]
 		if gone[name] == nil {
-			t.topics[name] = &trackedTopic{}
+			t.topics[name] = &trackedTopic{known: -1}
 		}
 		delete(gone, name)
 		t.resize(t.topics[name], int(max(0, topics[i].Partitions)))
 	}
 	for _, topic := range gone {
 		t.resize(topic, 0)
+	}
+
+	// The members must not refer to topics that are gone.
+	for i := range t.members {
+		t.members[i].resolved = nil
 	}
 }
 
@@ -135,13 +154,29 @@ func (t *tracker) resize(topic *trackedTopic, n int) bool {
 	return true
 }
 
-// give assigns one topic's partitions to a member, and records the moves in c.
-func (t *tracker) give(c *change, tp *strategy.TopicPartitions, to int32, present map[int32]*Member) {
-	topic := t.topics[tp.Topic]
-	if topic == nil {
-		topic = &trackedTopic{}
-		t.topics[tp.Topic] = topic
+// assignedTopics returns the topic of each entry of m.Assigned, and begins to
+// track those that are new.
+func (t *tracker) assignedTopics(number int32, m *Member) []*trackedTopic {
+	tracked := &t.members[number]
+	if tracked.resolved == m {
+		return tracked.topics
 	}
+
+	tracked.resolved = m
+	tracked.topics = tracked.topics[:0]
+	for _, tp := range m.Assigned {
+		topic := t.topics[tp.Topic]
+		if topic == nil {
+			topic = &trackedTopic{known: -1}
+			t.topics[tp.Topic] = topic
+		}
+		tracked.topics = append(tracked.topics, topic)
+	}
+	return tracked.topics
+}
+
+// give assigns one topic's partitions to a member, and records the moves in c.
+func (t *tracker) give(c *change, topic *trackedTopic, tp *strategy.TopicPartitions, to int32) {
 	topic.reads = true
 	for _, p := range tp.Partitions {
 		if int(p) >= len(topic.owner) && !t.resize(topic, int(p)+1) {
@@ -152,53 +187,41 @@ func (t *tracker) give(c *change, tp *strategy.TopicPartitions, to int32, presen
 		case from < 0:
 			c.placed++
 		default:
-			old := present[from]
-			_, reads := slices.BinarySearch(topicsOf(old), tp.Topic)
+			old := &t.members[from]
+			_, subscribed := slices.BinarySearch(old.Topics, tp.Topic)
 			c.moves = append(c.moves, Move{
 				Topic: tp.Topic, Partition: p,
-				From: t.ids[from], To: t.ids[to], Forced: !reads,
+				From: old.ID, To: t.members[to].ID, Forced: old.step != t.step || !subscribed,
 			})
 		}
 		topic.owner[p], topic.held[p] = to, t.step
 	}
 }
 
-func topicsOf(m *Member) []string {
-	if m == nil {
-		return nil
-	}
-	return m.Topics
-}
-
-// member returns m's number, allocating one on first use.
+// member marks m as present, and returns its number, allocating one on first
+// use.
 func (t *tracker) member(m *Member) int32 {
 	n, ok := t.number[m.Key()]
 	if !ok {
-		n = int32(len(t.ids))
+		n = int32(len(t.members))
 		t.number[m.Key()] = n
-		t.ids = append(t.ids, "")
+		t.members = append(t.members, trackedMember{})
 	}
-	t.ids[n] = m.ID
+	t.members[n].Member = m
+	t.members[n].step = t.step
 	return n
-}
-
-func (t *tracker) sizes() map[string]int32 {
-	sizes := make(map[string]int32, len(t.topics))
-	for name, topic := range t.topics {
-		sizes[name] = int32(len(topic.owner))
-	}
-	return sizes
 }
 
 // growth lists the known topics whose partition count changed. If counts are
 // inferred from assignments, an existing partition can look new when it is
 // first assigned.
-func (t *tracker) growth(before map[string]int32) (list []Growth) {
-	for _, name := range slices.Sorted(maps.Keys(before)) {
-		if topic := t.topics[name]; topic != nil && len(topic.owner) != int(before[name]) {
-			list = append(list, Growth{Topic: name, From: before[name], To: int32(len(topic.owner))})
+func (t *tracker) growth() (list []Growth) {
+	for name, topic := range t.topics {
+		if count := int32(len(topic.owner)); topic.known >= 0 && count != topic.known {
+			list = append(list, Growth{Topic: name, From: topic.known, To: count})
 		}
 	}
+	slices.SortFunc(list, func(a, b Growth) int { return cmp.Compare(a.Topic, b.Topic) })
 	return list
 }
 
@@ -208,12 +231,7 @@ func (t *tracker) group(name string, s, before *Snapshot) *strategy.Group {
 	g := &strategy.Group{
 		Name: name, Generation: s.Generation, Leader: s.Leader, Members: make([]strategy.Member, len(s.Members)),
 	}
-	had := map[string]*Member{}
-	if before != nil {
-		for _, m := range before.Members {
-			had[m.Key()] = m
-		}
-	}
+	had := before.byKey()
 	for i, m := range s.Members {
 		to := &g.Members[i]
 		*to = strategy.Member{
@@ -225,7 +243,8 @@ func (t *tracker) group(name string, s, before *Snapshot) *strategy.Group {
 			to.Owned, to.Generation = old.Assigned, before.Generation
 		}
 	}
-	for _, topic := range slices.Sorted(maps.Keys(t.subscribers.topics)) {
+	g.Topics = slices.Grow(g.Topics, len(t.subscribers.topics))
+	for _, topic := range t.subscribers.names() {
 		if known := t.topics[topic]; known != nil && len(known.owner) > 0 {
 			g.Topics = append(g.Topics, strategy.Topic{Name: topic, Partitions: int32(len(known.owner))})
 		}
