@@ -94,21 +94,20 @@ func (q *Queue) run() {
 	}
 }
 
-// Await waits until the done channel is closed. It returns false if a hook
-// hangs. The timeout applies to each hook, so it starts again whenever one
-// returns.
-func (q *Queue) Await(done <-chan struct{}) bool {
+// Await waits until a channel of this queue is closed, or a hook hangs. The
+// timeout applies to each hook, so it starts again whenever one returns.
+func (q *Queue) Await(done <-chan struct{}) {
 	for {
 		q.mu.Lock()
 		left := q.Timeout - time.Since(q.began)
 		q.mu.Unlock()
-		if left <= 0 {
-			return false
+		if left <= 0 { // a hook hangs, or the queue is idle and done is closed
+			return
 		}
 
 		select {
 		case <-done:
-			return true
+			return
 		case <-time.After(left):
 		}
 	}
