@@ -237,7 +237,7 @@ func (r *runner) step(ctx context.Context, applied *change, gone []strategy.Memb
 	// r.table belongs to step.Group only if the step had a rebalance.
 	table := r.table
 	if step.Rounds == 0 {
-		table, err = strategy.Tabulate(step.Group)
+		table, err = r.table.Retabulate(step.Group)
 		if err != nil {
 			return fail(err)
 		}
@@ -315,7 +315,7 @@ func (r *runner) metrics(
 	// Assign, the assignor sees only the signals that it declares.
 	chosen, _ := r.chosen(table.Group)
 	return guard.AwaitWatched(ctx, "Constraints or Balance", func() (strategy.Metrics, error) {
-		declared, err := strategy.Tabulate(preview.Declared(chosen, table.Group))
+		declared, err := strategy.Tabulate(preview.DeclaredFrom(table, chosen, table.Group))
 		if err != nil {
 			return strategy.Metrics{}, err
 		}

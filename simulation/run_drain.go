@@ -131,7 +131,7 @@ func (s *state) afterEvent(table *strategy.Table) (*strategy.Table, error) {
 
 	group := table.Group
 	members := merged(without(slices.Clone(group.Members), s.stopping), s.described(s.starting))
-	return strategy.Tabulate(&strategy.Group{
+	return table.Retabulate(&strategy.Group{
 		Name: group.Name, Generation: group.Generation, Leader: s.leaderAmong(members),
 		Topics: group.Topics, Members: members,
 	})

@@ -64,7 +64,7 @@ func (r *runner) runRound(ctx context.Context, step *Step) (again bool, err erro
 	if err != nil {
 		return false, err
 	}
-	table, err := strategy.Tabulate(exchange.Group)
+	table, err := r.table.Retabulate(exchange.Group)
 	if err != nil {
 		return false, err
 	}

@@ -187,7 +187,13 @@ func (t *Table) promised() *Group {
 		member.Releasing = nil
 		member.Expecting = nil
 	}
-	return &group
+
+	// The inner assignor and UnitsOf both need the copy's table.
+	table, err := t.Retabulate(&group)
+	if err != nil {
+		return &group // unreachable, as no claim makes a group invalid
+	}
+	return table.Group
 }
 
 // expectations maps partition numbers to the members that list them in

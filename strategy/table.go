@@ -47,7 +47,17 @@ func unsubscribed(member int32) int32 { return -3 - member }
 
 // Tabulate indexes g and determines the owner of each partition. If g is
 // invalid, it returns the [*GroupError] from [Group.Check].
-func Tabulate(g *Group) (*Table, error) {
+func Tabulate(g *Group) (*Table, error) { return tabulate(g, nil) }
+
+// Retabulate returns what [Tabulate] returns for g. It is faster if g is a
+// changed copy of t.Group, as it does not read the subscriptions and claims
+// again that are the same slices in both. So nothing that t.Group refers to may
+// have been changed in place. t may be nil.
+func (t *Table) Retabulate(g *Group) (*Table, error) { return tabulate(g, t) }
+
+// tabulate indexes g. It takes what still holds from previous, which may be
+// nil.
+func tabulate(g *Group, previous *Table) (*Table, error) {
 	if g == nil {
 		return nil, &GroupError{Subject: "group", Problem: "is nil"}
 	}
@@ -61,21 +71,31 @@ func Tabulate(g *Group) (*Table, error) {
 	}
 
 	table := &Table{Group: g.sorted()}
-	topics := table.Group.Topics
-	table.names = newTopicNames(topics)
-	table.base = make([]int32, len(topics)+1)
-	for i := range topics {
-		table.base[i+1] = table.base[i] + topics[i].Partitions
+	if previous != nil && slices.EqualFunc(previous.Group.Topics, table.Group.Topics, sameNameAndSize) {
+		table.names = previous.names
+		table.base = previous.base
+	} else {
+		previous = nil // its topic indexes mean other topics
+		table.indexTopics()
 	}
 
 	// Indexing the subscriptions also checks their order, so they are sorted
 	// only if that fails.
-	sorted := table.subscribe()
-	if !sorted {
+	sameReaders := previous.membersMatch(table.Group, sameSubscription)
+	if sameReaders {
+		table.reads = previous.reads
+	} else if !table.subscribe(previous) {
 		table.Group = table.Group.Canonical()
-		table.subscribe()
+		table.subscribe(previous)
 	}
-	table.resolve()
+
+	if sameReaders && previous.membersMatch(table.Group, sameClaims) {
+		table.owner = previous.owner
+		table.tidy = previous.tidy
+		table.claimed = previous.claimed
+	} else {
+		table.resolve()
+	}
 
 	// The cache goes into a copy, because the caller's group must not be
 	// modified.
@@ -83,6 +103,42 @@ func Tabulate(g *Group) (*Table, error) {
 	table.own.table = table
 	table.Group = &table.own
 	return table, nil
+}
+
+// indexTopics numbers the group's topics and their partitions.
+func (t *Table) indexTopics() {
+	topics := t.Group.Topics
+	t.names = newTopicNames(topics)
+	t.base = make([]int32, len(topics)+1)
+	for i := range topics {
+		t.base[i+1] = t.base[i] + topics[i].Partitions
+	}
+}
+
+// membersMatch reports whether each member of g matches the table's member with
+// the same index. A nil table matches no group.
+func (t *Table) membersMatch(g *Group, match func(a, b *Member) bool) bool {
+	if t == nil || len(t.Group.Members) != len(g.Members) {
+		return false
+	}
+	for i := range g.Members {
+		if !match(&t.Group.Members[i], &g.Members[i]) {
+			return false
+		}
+	}
+	return true
+}
+
+func sameNameAndSize(a, b Topic) bool { return a.Name == b.Name && a.Partitions == b.Partitions }
+
+// sameSubscription compares all that [Table.subscribe] reads of a member.
+func sameSubscription(a, b *Member) bool {
+	return a.Draining == b.Draining && sameSlice(a.Topics, b.Topics)
+}
+
+// sameClaims compares all that [Table.resolve] reads of a member.
+func sameClaims(a, b *Member) bool {
+	return a.Generation == b.Generation && sameSlice(a.Owned, b.Owned)
 }
 
 // Len returns the number of partitions of all topics.

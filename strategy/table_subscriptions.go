@@ -74,10 +74,11 @@ func (t *Table) notDraining(list []int32) []int32 {
 // subscribe builds the table's index of subscriptions. If a subscription is
 // unsorted or has duplicates, the method changes nothing and returns false.
 // Members usually have equal subscriptions, so it reuses the topic indexes that
-// it computed for earlier members.
-func (t *Table) subscribe() (sorted bool) {
+// it computed for earlier members. previous is nil, or a table with the same
+// topics.
+func (t *Table) subscribe(previous *Table) (sorted bool) {
 	members := t.Group.Members
-	numbers := make([][]int32, len(members))
+	numbers := previous.knownSubscriptions(members)
 	search := nameSearch{names: &t.names}
 	uniform := true // every member so far subscribes to every topic
 	draining := false
@@ -88,6 +89,10 @@ func (t *Table) subscribe() (sorted bool) {
 	distinct := make([]int, 0, 8)
 	for i := range members {
 		draining = draining || members[i].Draining
+		if numbers[i] != nil {
+			uniform = uniform && len(numbers[i]) == len(t.Group.Topics)
+			continue
+		}
 
 		list := members[i].Topics
 		if i > 0 && equalNames(list, members[i-1].Topics) {
@@ -124,6 +129,28 @@ func (t *Table) subscribe() (sorted bool) {
 	t.reads.everybody = upTo(len(members))
 	t.reads.ready = t.notDraining(t.reads.everybody)
 	return true
+}
+
+// knownSubscriptions returns the topic indexes of each member that has the same
+// slice of topics in t, and nil for the others. The members must be sorted. t
+// may be nil.
+func (t *Table) knownSubscriptions(members []Member) [][]int32 {
+	numbers := make([][]int32, len(members))
+	if t == nil || t.reads.topics == nil {
+		return numbers
+	}
+
+	known := t.Group.Members
+	k := 0
+	for i := range members {
+		for k < len(known) && known[k].Compare(&members[i]) < 0 {
+			k++
+		}
+		if k < len(known) && sameSlice(known[k].Topics, members[i].Topics) {
+			numbers[i] = t.reads.topics[k]
+		}
+	}
+	return numbers
 }
 
 // equalNames is slices.Equal with a fast path for identical slices. Without

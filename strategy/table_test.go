@@ -2,6 +2,7 @@ package strategy
 
 import (
 	"fmt"
+	"reflect"
 	"slices"
 	"testing"
 
@@ -170,6 +171,38 @@ func TestTabulateAgainstBruteForce(t *testing.T) {
 			if topic, p := table.Locate(i); table.Base(topic)+int(p) != i {
 				t.Fatalf("Locate(%d) = %d, %d, want partition %d of that topic", i, topic, p, i-table.Base(topic))
 			}
+		}
+	})
+}
+
+func TestRetabulateEqualsTabulate(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		previous := mustTabulate(t, drawGroup(t))
+		other := drawGroup(t)
+		changed := *previous.Group
+		changed.Members = slices.Clone(changed.Members)
+		if len(changed.Members) == 0 || len(other.Members) == 0 {
+			return
+		}
+		m := rapid.IntRange(0, len(changed.Members)-1).Draw(t, "member")
+		member := &changed.Members[m]
+		changes := []func(){
+			func() {},
+			func() { member.Draining = !member.Draining },
+			func() { member.Generation++ },
+			func() { member.Owned = other.Members[0].Owned },
+			func() { member.Topics = other.Members[0].Topics },
+			func() { member.ID = "renamed" },
+			func() { changed.Members = slices.Delete(changed.Members, m, m+1) },
+			func() { changed.Members = append(changed.Members, other.Members[0]) },
+			func() { changed.Topics = other.Topics },
+		}
+		changes[rapid.IntRange(0, len(changes)-1).Draw(t, "change")]()
+
+		got, err := previous.Retabulate(&changed)
+
+		if want := mustTabulate(t, &changed); err != nil || !reflect.DeepEqual(got, want) {
+			t.Fatalf("Retabulate() = %+v, %v, want %+v", got, err, want)
 		}
 	})
 }

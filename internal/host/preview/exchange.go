@@ -113,7 +113,7 @@ func (e *Exchange) subscription(f describe.Format, m *strategy.Member, data []by
 func (e *Exchange) Decide(ctx context.Context, t *strategy.Table, r round.Round) (*round.Decision, error) {
 	// The assignor gets only the signals that it declares, as from a live
 	// leader. Timeouts would make the result depend on the machine's speed.
-	r.Group, r.NoTimeouts = Declared(r.Assignor, e.input(t)), true
+	r.Group, r.NoTimeouts = DeclaredFrom(t, r.Assignor, e.input(t)), true
 	e.round = &r
 	return guard.Await(ctx, func() (*round.Decision, error) { return r.Decide(ctx) })
 }

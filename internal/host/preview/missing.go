@@ -100,12 +100,18 @@ func (s *Survey) Missing(ctx context.Context) []string {
 // live leader measures no others. A preview could otherwise show an assignment
 // that no live group gets.
 func Declared(a strategy.Assignor, g *strategy.Group) *strategy.Group {
+	return DeclaredFrom(nil, a, g)
+}
+
+// DeclaredFrom is [Declared] for a caller that has the table of g, or of a group
+// like it; see [strategy.Table.Retabulate].
+func DeclaredFrom(known *strategy.Table, a strategy.Assignor, g *strategy.Group) *strategy.Group {
 	others := diagnose.OtherSignals(g, strategy.SignalsOf(a))
 	if len(others) == 0 {
 		return g
 	}
 
-	t, err := strategy.Tabulate(diagnose.WithoutSignals(g, others...))
+	t, err := known.Retabulate(diagnose.WithoutSignals(g, others...))
 	if err != nil {
 		return g // the assignor reports the invalid group
 	}
