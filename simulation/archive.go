@@ -257,7 +257,7 @@ func (a *archiver) addList(list []strategy.TopicPartitions, latest *latestState)
 	switch {
 	case list == nil:
 		return nilList
-	case latest.list == nil || !aliases(list, latest.list) && !partitionlist.Equal(list, latest.list):
+	case latest.list == nil || !partitionlist.Equal(list, latest.list):
 		latest.ref = a.lists.add(list, a.topics)
 	}
 	latest.list = list

@@ -9,7 +9,13 @@ import (
 
 // Equal reports whether a and b have the same entries in the same order.
 func Equal(a, b []strategy.TopicPartitions) bool {
-	return slices.EqualFunc(a, b, strategy.TopicPartitions.Equal)
+	return aliases(a, b) || slices.EqualFunc(a, b, strategy.TopicPartitions.Equal)
+}
+
+// aliases reports whether two lists are the same memory. A member that keeps all
+// its partitions often gets its own list back.
+func aliases(a, b []strategy.TopicPartitions) bool {
+	return len(a) == len(b) && (len(a) == 0 || &a[0] == &b[0])
 }
 
 // Equivalent is like [Equal], but ignores order and repeats. A topic without
@@ -33,8 +39,7 @@ func Contains(list []strategy.TopicPartitions, partition strategy.TopicPartition
 
 // ContainsAll reports whether a sorted list has every wanted partition.
 func ContainsAll(sorted, wanted []strategy.TopicPartitions) bool {
-	// A member that keeps all its partitions often gets its own list back.
-	if len(wanted) == 0 || len(sorted) == len(wanted) && &sorted[0] == &wanted[0] {
+	if aliases(sorted, wanted) {
 		return true
 	}
 
