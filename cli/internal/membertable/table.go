@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"maps"
 	"path"
+	"reflect"
 	"slices"
 	"strings"
 	"sync"
@@ -159,22 +160,38 @@ func (p pattern) matches(name string) bool {
 // Cached returns a function like [Table.Apply] that searches the table only
 // once for each instance id and rack. It suits a simulation, which describes
 // every member in every step. The function is safe for concurrent use, and its
-// memory grows with the names that it sees.
+// memory grows with the names that it sees. No map of labels that it has seen or
+// returned may be modified.
 func (t *Table) Cached() func(*strategy.Member) {
 	type name struct{ instance, rack string }
+	type result struct {
+		settings
+		own, merged map[string]string // the last member's labels, before and after
+	}
 	var mu sync.Mutex
-	known := map[name]settings{}
+	known := map[name]*result{}
 
 	return func(m *strategy.Member) {
 		mu.Lock()
 		defer mu.Unlock()
 
 		key := name{m.InstanceID, m.Rack}
-		found, ok := known[key]
-		if !ok {
-			found = t.settingsOf(m)
+		found := known[key]
+		if found == nil {
+			found = &result{settings: t.settingsOf(m)}
 			known[key] = found
 		}
+
+		// A member has the same map in every step. Giving it the same merged map
+		// also lets the simulation see at once that its labels have not changed.
+		own := m.Labels
+		if own != nil && reflect.ValueOf(own).Pointer() == reflect.ValueOf(found.own).Pointer() {
+			settings{capacity: found.capacity}.apply(m)
+			m.Labels = found.merged
+			return
+		}
 		found.apply(m)
+		found.own = own
+		found.merged = m.Labels
 	}
 }
