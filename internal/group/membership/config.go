@@ -185,7 +185,7 @@ func (c *Config) setDefaults() error {
 		{"request", &c.Request, 30 * time.Second},
 		{"leave", &c.Leave, 30 * time.Second},
 		{"gather", &c.Gather, 0},
-		{"look", &c.RefreshWait, 0},
+		{"refresh wait", &c.RefreshWait, 0},
 		{"least retry", &c.RetryMin, 100 * time.Millisecond},
 		{"longest retry", &c.RetryMax, time.Second},
 	} {
