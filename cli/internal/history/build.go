@@ -128,6 +128,7 @@ type builder struct {
 	before  *Generation // the latest generation with a snapshot
 	last    *Generation // the latest generation, with or without a snapshot
 	away    map[string]int
+	table   *strategy.Table // of the latest measured generation, whose subscriptions the next mostly shares
 }
 
 func (b *builder) generation(group string, e *entry) *Generation {
@@ -331,13 +332,17 @@ func (b *builder) measure(group string, generation *Generation) {
 		assignment.Members[m.ID] = m.Assigned
 	}
 
-	// Ignore an error from Measure: the generation is still valid without
-	// metrics.
-	metrics, err := strategy.Measure(input, assignment)
+	// Ignore errors: the generation is still valid without metrics.
+	table, err := b.table.Retabulate(input)
 	if err != nil {
 		return
 	}
-	step := simulation.Step{Group: input, Assignment: *assignment, Metrics: metrics}
+	b.table = table
+	metrics, err := table.Measure(assignment)
+	if err != nil {
+		return
+	}
+	step := simulation.Step{Group: table.Group, Assignment: *assignment, Metrics: metrics}
 	err = judge.Recorded(&step, generation.Assignor)
 	generation.Metrics = step.Metrics
 	generation.Measured = err == nil
