@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -28,7 +29,7 @@ func OnceEach[R Recorder](t *testing.T, n int, members ...R) {
 	embeddedtest.Eventually(t, fmt.Sprintf("%d records", n), func() bool {
 		history = nil
 		for i, m := range members {
-			history.Add(deliveries.Handled, fmt.Sprint(i), m.Handled()...)
+			history.Add(deliveries.Handled, strconv.Itoa(i), m.Handled()...)
 		}
 		return len(history) >= n
 	})

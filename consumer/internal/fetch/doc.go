@@ -34,7 +34,9 @@
 // that handlers get. Its tests compare it with Sarama's decoder.
 //
 // Fetch buffers are reused only with [Config.Reuse], as an application may keep
-// a message, and with it the buffer.
+// a message, and with it the buffer. A new buffer costs its first touch, so an
+// uncleared one would be no faster. Reusing it and giving the application a copy
+// would help only a program with a small heap, which can raise GOGC instead.
 //
 // A waiting batch stays in the fetch buffer. [Partition.Extend] grows it there,
 // so its records count towards lag and memory limits as prefetched ones do.

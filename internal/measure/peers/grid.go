@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"log"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/assignkit/assignkit/bench"
@@ -44,12 +45,13 @@ func compareTimes(ctx context.Context, cases []Case, peers []Peer) (string, erro
 		}
 	}
 
-	table := "| peer | groups | timed out or skipped | better result | worse result | median time | lowest time |\n" +
-		"|---|---|---|---|---|---|---|\n"
+	var table strings.Builder
+	table.WriteString("| peer | groups | timed out or skipped | better result | worse result | median time | " +
+		"lowest time |\n|---|---|---|---|---|---|---|\n")
 	for i := 1; i < len(peers); i++ {
-		table += g.summary(i)
+		table.WriteString(g.summary(i))
 	}
-	return table, nil
+	return table.String(), nil
 }
 
 // warmUp runs each Java assignor for a second on one group per kind of

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -39,7 +40,7 @@ func drawPartition(t *rapid.T, partition string) History {
 	var h History
 	end := rapid.Int64Range(1, 8).Draw(t, "end")
 	for offset := range end {
-		h = append(h, Event{Kind: Produced, Partition: partition, Offset: offset, Value: fmt.Sprint(offset)})
+		h = append(h, Event{Kind: Produced, Partition: partition, Offset: offset, Value: strconv.FormatInt(offset, 10)})
 	}
 
 	var committed int64
@@ -48,7 +49,7 @@ func drawPartition(t *rapid.T, partition string) History {
 		add := func(kind Kind, offset int64) {
 			h = append(h, Event{
 				Kind: kind, Member: fmt.Sprint(partition, "/", generation), Partition: partition,
-				Offset: offset, Value: fmt.Sprint(offset), Generation: generation,
+				Offset: offset, Value: strconv.FormatInt(offset, 10), Generation: generation,
 			})
 		}
 		reached := end
