@@ -75,9 +75,10 @@ func (l *requestLoop) handleFailure(list []queueEntry, err error) {
 }
 
 // handleResponse handles a fetch response, and is called without the mutex. It
-// returns false if the response may be part of a busy loop: it had no records,
-// and no throttle delays the next request. An immediate response is normal in
-// the backlog loop, where each partition has its own backoff.
+// returns false if the response may be part of a busy loop: it failed as a
+// whole, or had no records and no throttle that delays the next request. An
+// immediate response is normal in the backlog loop, where each partition that
+// it names has its own backoff.
 func (l *requestLoop) handleResponse(round *round, response *kmsg.FetchResponse) (productive bool) {
 	fetcher := l.broker.fetcher
 	named := l.match(round, response)
@@ -93,6 +94,9 @@ func (l *requestLoop) handleResponse(round *round, response *kmsg.FetchResponse)
 			size += ask.chunk.size
 		}
 	}
+
+	// A broker withholds a response that exceeds the client's quota, so later
+	// requests may have to ask for less.
 	l.quotaLimit.observe(round.request.MaxBytes, size, response.ThrottleMillis > 0)
 
 	fetcher.mu.Lock()

@@ -72,10 +72,11 @@ func (m *Machine) setLabels(to map[string]string) {
 }
 
 // describable reports whether every assignor's user data can carry these labels
-// and this capacity, and otherwise sets Output.Refused. Java's sticky format
-// and raw ones carry neither. The check cannot wait for the next join, where an
-// encoding error would shut the member down.
+// and this capacity, and otherwise sets Output.Refused. The check cannot wait
+// for the next join, where an encoding error would shut the member down.
 func (m *Machine) describable(labels map[string]string, capacity int32) bool {
+	// sticky is true for any assignor whose user data has a format of its own,
+	// such as Java's sticky assignor. No such format has room for these.
 	if m.cfg.sticky() && (len(labels) > 0 || capacity > 1) {
 		m.out.Refused = ErrSticky
 		return false

@@ -196,8 +196,9 @@ func (w *Watch) Status() *Status {
 	}
 
 	// A fault of the policy in use is shown unless an edit that may correct it
-	// is on its way. A rejected edit is not on its way, even a dormant one,
-	// which has no error of its own; see [dropError].
+	// is on its way. There is none if the latest version has decided, or if its
+	// dry run has rejected it. A rejection for topics that nobody subscribes to
+	// any more has no error of its own, so s.Err does not reveal it.
 	fault := cmp.Or(failureOf(w.failures), w.unread)
 	if s.Err == nil && fault != nil && (e.seen.name == e.decided || len(e.rejected) > 0) {
 		s.Err = InUseError{fault}

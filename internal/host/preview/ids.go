@@ -59,8 +59,8 @@ func probeWithHooks(ctx context.Context, a strategy.Assignor, original *strategy
 		hooks := NewHooks(g.Name, a)
 		defer hooks.Close(ctx)
 
-		// Each member's instance of the assignor is created from the original
-		// member, so that only its id differs.
+		// A factory may configure a member's instance of the assignor by its id.
+		// So it gets the original member, and the configuration stays the same.
 		hooks.configured = map[string]*strategy.Member{}
 		for i := range g.Members {
 			hooks.configured[g.Members[i].ID] = &original.Members[i]
@@ -70,7 +70,7 @@ func probeWithHooks(ctx context.Context, a strategy.Assignor, original *strategy
 		if err != nil {
 			return strategy.Assignment{}, err
 		}
-		leading, err := hooks.Lead(ctx, g)
+		leading, err := hooks.Lead(ctx, g) // selects the leader's instance for Assign
 		if err != nil {
 			return strategy.Assignment{}, err
 		}

@@ -349,6 +349,8 @@ func (d *Decision) Next(joined []strategy.Member) *strategy.Group {
 	}
 	for i := range g.Members {
 		m := &g.Members[i]
+		// With a generation of -1, the member would look as if it had never had
+		// an assignment.
 		m.Owned, m.Generation = owned[m.ID], max(was.Generation, 0)
 		m.Releasing, m.Expecting = nil, nil
 		m.Draining = draining[m.ID]
