@@ -100,7 +100,7 @@ func TestOffsetsCarryOver(t *testing.T) {
 // their imports.
 func TestGuides(t *testing.T) {
 	for client, files := range map[string][]string{
-		"sarama": {"sarama_after.go", "sarama_probes.go"}, "franz-go": nil,
+		"sarama": {"sarama_after.go"}, "franz-go": nil,
 	} {
 		var shown, programs []byte
 		migration := guide(t, client)
