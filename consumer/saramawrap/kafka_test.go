@@ -6,6 +6,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"log/slog"
 	"os"
@@ -23,6 +24,7 @@ import (
 	"github.com/assignkit/assignkit/cli"
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 	"github.com/assignkit/assignkit/internal/testkit/kafkatest"
+	"github.com/assignkit/assignkit/internal/testkit/poll"
 	"github.com/assignkit/assignkit/plugin"
 	"github.com/assignkit/assignkit/strategies/sticky"
 	"github.com/assignkit/assignkit/strategy"
@@ -40,6 +42,7 @@ func newKafkaRig(t *testing.T, k *kafkatest.Cluster, name string, partitions int
 	r := &kafkaRig{client: k.Client()}
 	r.rig = &rig{T: t, name: name, addrs: k.Addrs(), partitions: partitions, handled: map[string]int{}}
 	r.client.Create(t, name, int32(partitions))
+	awaitCoordinator(t, r.client, name)
 
 	config := kafkatest.ClientConfig()
 	config.Producer.Return.Successes = true
@@ -65,6 +68,21 @@ func newKafkaRig(t *testing.T, k *kafkatest.Cluster, name string, partitions int
 	}
 	t.Cleanup(r.stopWriting)
 	return r
+}
+
+// awaitCoordinator waits until the coordinator of a new group serves it. A new
+// broker must first create and load __consumer_offsets. That can outlast the
+// rig's short retries, and Consume would then return an error.
+func awaitCoordinator(t *testing.T, client *kafkatest.Client, group string) {
+	t.Helper()
+	var err error
+	serves := poll.Within(embeddedtest.Patience, 20*time.Millisecond, func() bool {
+		_, err = client.DescribeGroup(t.Context(), group)
+		return errors.Is(err, sarama.ErrGroupIDNotFound)
+	})
+	if !serves {
+		t.Fatalf("DescribeGroup(%q) = %v, want %v", group, err, sarama.ErrGroupIDNotFound)
+	}
 }
 
 // expectAllHandled stops the traffic, and returns how many records were
@@ -131,7 +149,9 @@ func TestKafkaWrapper(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			k.Client().Create(t, name, 2)
+			client := k.Client()
+			client.Create(t, name, 2)
+			awaitCoordinator(t, client, name)
 			run(&rig{T: t, name: name, addrs: k.Addrs(), partitions: 2, handled: map[string]int{}})
 		})
 	}
