@@ -13,7 +13,8 @@ import (
 
 // Log wraps cb and logs each call when it returns. The level is Info, or Warn
 // for a loss, or Error if cb failed or panicked. A panic is returned as a
-// [*strategy.PanicError]. The start of each call is logged at level Debug.
+// [*strategy.PanicError]. The start of each call is logged at level Debug. A
+// failure has a message of its own, such as "assigning partitions failed".
 //
 // If cb is nil, the returned callbacks do nothing but log, which is useful in a
 // [Chain]. If logger is nil, Log uses [slog.Default].
@@ -118,6 +119,7 @@ func (l logging) call(ctx context.Context, entry line, f func() error) error {
 	attrs := append(entry.attrs, took) //nolint:gocritic // entry.attrs is of no further use
 	if err != nil {
 		entry.level = slog.LevelError
+		entry.after = entry.before + " failed"
 		attrs = append(attrs, slog.Any("error", err))
 		if panicked, ok := errors.AsType[*strategy.PanicError](err); ok {
 			attrs = append(attrs, slog.String("stack", string(panicked.Stack)))

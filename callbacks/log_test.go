@@ -40,14 +40,14 @@ func TestLog(t *testing.T) {
 			`level=WARN msg="partitions lost"` + lost,
 		}},
 		"error": {level: slog.LevelError, err: io.EOF, want: []string{
-			`level=ERROR msg="partitions assigned"` + added + ` error=EOF`,
-			`level=ERROR msg="partitions revoked"` + revoked + ` error=EOF`,
-			`level=ERROR msg="partitions lost"` + lost + ` error=EOF`,
+			`level=ERROR msg="assigning partitions failed"` + added + ` error=EOF`,
+			`level=ERROR msg="revoking partitions failed"` + revoked + ` error=EOF`,
+			`level=ERROR msg="losing partitions failed"` + lost + ` error=EOF`,
 		}},
 		"panic": {level: slog.LevelError, err: io.EOF, panics: true, want: []string{
-			`level=ERROR msg="partitions assigned"` + added + ` error="panic: EOF"`,
-			`level=ERROR msg="partitions revoked"` + revoked + ` error="panic: EOF"`,
-			`level=ERROR msg="partitions lost"` + lost + ` error="panic: EOF"`,
+			`level=ERROR msg="assigning partitions failed"` + added + ` error="panic: EOF"`,
+			`level=ERROR msg="revoking partitions failed"` + revoked + ` error="panic: EOF"`,
+			`level=ERROR msg="losing partitions failed"` + lost + ` error="panic: EOF"`,
 		}},
 	}
 	for name, test := range tests {

@@ -76,7 +76,7 @@ func TestChainAndLogPassOnPreparations(t *testing.T) {
 
 	calls.wantCalls(t, "prepare:a prepare:b discard:b discard:a")
 	for _, want := range []string{
-		`ERROR msg="partition prepared"`, `INFO msg="prepared partition discarded"`, "orders[1]",
+		`ERROR msg="preparing a partition failed"`, `INFO msg="prepared partition discarded"`, "orders[1]",
 	} {
 		if !strings.Contains(log.String(), want) {
 			t.Errorf("log = %q, want it to contain %q", log.String(), want)
