@@ -21,7 +21,11 @@ func ExamplePartitionState() {
 	table := map[strategy.TopicPartition]tally{order(1): {count: 40, next: 1000}}
 	state := &callbacks.PartitionState[*tally]{
 		Load: func(_ context.Context, a *callbacks.Assignment, p strategy.TopicPartition) (*tally, error) {
-			t := table[p]
+			t, saved := table[p]
+			if !saved { // begin at the commit, and save that before commits move on
+				t.next = a.Committed[p].Offset
+				table[p] = t
+			}
 			return &t, a.SetStart(p, callbacks.Start{From: callbacks.FromOffset, Offset: t.next})
 		},
 		Save: func(_ context.Context, _ *callbacks.Revocation, p strategy.TopicPartition, t *tally) error {
@@ -49,7 +53,7 @@ func ExamplePartitionState() {
 	// <nil>
 	// <nil>
 	// <nil>
-	// map[{orders 1}:{41 1001}]
+	// map[{orders 0}:{0 0} {orders 1}:{41 1001}]
 }
 
 // Every event is logged, and an error names the callback that failed.

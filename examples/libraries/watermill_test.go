@@ -87,7 +87,11 @@ func (g *group) counting(store map[int32]tally, handled map[[2]int64]bool) servi
 		Load: func(_ context.Context, a *callbacks.Assignment, p strategy.TopicPartition) (*tally, error) {
 			g.mu.Lock()
 			defer g.mu.Unlock()
-			t := store[p.Partition]
+			t, saved := store[p.Partition]
+			if !saved {
+				t.next = a.Committed[p].Offset
+				store[p.Partition] = t
+			}
 			return &t, a.SetStart(p, callbacks.Start{From: callbacks.FromOffset, Offset: t.next})
 		},
 		Save: func(_ context.Context, _ *callbacks.Revocation, p strategy.TopicPartition, t *tally) error {

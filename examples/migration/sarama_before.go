@@ -37,11 +37,18 @@ func (handler) Setup(sarama.ConsumerGroupSession) error   { return nil }
 func (handler) Cleanup(sarama.ConsumerGroupSession) error { return nil }
 
 func (h handler) ConsumeClaim(session sarama.ConsumerGroupSession, claim sarama.ConsumerGroupClaim) error {
-	for m := range claim.Messages() {
-		if err := h.process(m.Value); err != nil {
-			return err
+	for {
+		select {
+		case m, open := <-claim.Messages():
+			if !open {
+				return nil
+			}
+			if err := h.process(m.Value); err != nil {
+				return err
+			}
+			session.MarkMessage(m, "")
+		case <-session.Context().Done(): // do not work off Sarama's buffer while the group waits
+			return nil
 		}
-		session.MarkMessage(m, "")
 	}
-	return nil
 }

@@ -60,8 +60,13 @@ func (c *counter) load(_ context.Context, a *callbacks.Assignment, p strategy.To
 	t := &tally{Counts: map[string]int{}}
 	data, err := os.ReadFile(c.file(p))
 	switch {
-	case errors.Is(err, fs.ErrNotExist):
+	case errors.Is(err, fs.ErrNotExist) && a.Refused[p] == nil:
+		// Begin at the commit, and save that before commits move on.
 		c.say("%s-%d is new", p.Topic, p.Partition)
+		t.Next = a.Committed[p].Offset
+		if err := c.write(p, t); err != nil {
+			return nil, err
+		}
 	case err != nil:
 		return nil, err
 	default:
@@ -81,6 +86,11 @@ func (c *counter) load(_ context.Context, a *callbacks.Assignment, p strategy.To
 // is not saved, so its next owner recounts from the last file.
 func (c *counter) save(_ context.Context, _ *callbacks.Revocation, p strategy.TopicPartition, t *tally) error {
 	c.held.Add(-1)
+	c.say("%s-%d saved, %d records counted so far", p.Topic, p.Partition, t.Next)
+	return c.write(p, t)
+}
+
+func (c *counter) write(p strategy.TopicPartition, t *tally) error {
 	data, err := json.Marshal(t)
 	if err != nil {
 		return err
@@ -89,7 +99,6 @@ func (c *counter) save(_ context.Context, _ *callbacks.Revocation, p strategy.To
 	if err := os.WriteFile(half, data, 0o644); err != nil {
 		return err
 	}
-	c.say("%s-%d saved, %d records counted so far", p.Topic, p.Partition, t.Next)
 	return os.Rename(half, c.file(p)) // atomic, so no reader sees a partial file
 }
 

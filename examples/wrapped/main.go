@@ -84,9 +84,15 @@ func (h handler) Setup(sarama.ConsumerGroupSession) error {
 func (handler) Cleanup(sarama.ConsumerGroupSession) error { return nil }
 
 func (handler) ConsumeClaim(session sarama.ConsumerGroupSession, claim sarama.ConsumerGroupClaim) error {
-	for message := range claim.Messages() {
-		count(message)
-		session.MarkMessage(message, "")
+	for {
+		select {
+		case m, open := <-claim.Messages():
+			if !open {
+				return nil
+			}
+			mark(session, m)
+		case <-session.Context().Done(): // do not work off Sarama's buffer while the group waits
+			return nil
+		}
 	}
-	return nil
 }
