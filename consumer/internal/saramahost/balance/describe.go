@@ -1,61 +1,50 @@
 package balance
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"maps"
 	"slices"
-	"time"
 
 	"github.com/IBM/sarama"
 
 	"github.com/assignkit/assignkit/internal/group/protocol"
-	"github.com/assignkit/assignkit/internal/host"
 	"github.com/assignkit/assignkit/internal/host/edit"
 	"github.com/assignkit/assignkit/internal/kafka/conn"
 	"github.com/assignkit/assignkit/internal/kafka/transport"
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// instanceIDs maps member ids to instance ids, which Sarama does not pass to a
-// strategy. If the lookup fails, instanceIDs logs the error.
-func (s *Strategy) instanceIDs() map[string]string {
+// instanceIDs maps member ids to instance ids; see [lookUp].
+func (s *Strategy) instanceIDs() (map[string]string, error) {
 	if s.Client == nil || s.Group == "" {
-		return nil
+		return nil, nil
 	}
-
-	ids, done := map[string]string{}, make(chan error, 1)
-	go func() { done <- s.lookUpInstances(ids) }() // Sarama's calls cannot be cancelled
-	var err error
-	select {
-	case err = <-done:
-	case <-time.After(cmp.Or(s.Timeout, host.DefaultTimeout)):
-		err = errors.New("timed out")
+	if version := s.Client.Config().Version; !version.IsAtLeast(sarama.V2_4_0_0) {
+		s.Host.Logger().Warn("looking up instance ids failed", "group", s.Group,
+			"error", "the Version of Sarama's client is below 2.4"+conn.VersionHint(version))
+		return nil, nil
 	}
-	if err != nil {
-		s.Host.Logger().Warn("looking up instance ids failed", "group", s.Group, "error", err)
-		return nil
-	}
-	return ids
+	return lookUp(s, "instance ids", s.describeInstances, strategy.InputInstanceID)
 }
 
-func (s *Strategy) lookUpInstances(ids map[string]string) error {
-	if version := s.Client.Config().Version; !version.IsAtLeast(sarama.V2_4_0_0) {
-		return errors.New("the Version of Sarama's client is below 2.4" + conn.VersionHint(version))
-	}
+func (s *Strategy) describeInstances() (map[string]string, error) {
 	g, err := describeGroup(s.Client, s.Group, !s.GroupsClient)
 	if err != nil {
-		return err
+		return nil, err
+	}
+	if g.State == "Dead" {
+		return nil, errNotListed
 	}
 
+	ids := map[string]string{}
 	for id, m := range g.Members {
 		if m.GroupInstanceId != nil {
 			ids[id] = *m.GroupInstanceId
 		}
 	}
-	return nil
+	return ids, nil
 }
 
 // Describe gives a follower the group as its leader would see it; see
@@ -111,7 +100,7 @@ func (s *Strategy) describeTopics(names []string) ([]strategy.Topic, error) {
 	}
 
 	topics, _ := listTopics(partitions)
-	return s.withRacks(topics, true), nil
+	return s.withRacks(topics, true)
 }
 
 func describeGroup(client sarama.Client, group string, refresh bool) (*sarama.GroupDescription, error) {

@@ -1,11 +1,9 @@
 package balance
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/IBM/sarama"
 
@@ -13,43 +11,37 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// withRacks adds the racks of partitions, which Sarama does not pass to a
-// strategy. If the lookup fails, withRacks logs the error, and some racks may
-// be missing.
-func (s *Strategy) withRacks(topics []strategy.Topic, refresh bool) []strategy.Topic {
+// withRacks adds the racks of partitions; see [lookUp].
+func (s *Strategy) withRacks(topics []strategy.Topic, refresh bool) ([]strategy.Topic, error) {
 	if s.Client == nil || len(topics) == 0 {
-		return topics
+		return topics, nil
 	}
 
-	const failed = "looking up the racks of partitions failed"
-	done := make(chan []strategy.Topic, 1)
-	go func() { // Sarama's calls cannot be cancelled
-		found := slices.Clone(topics)
-		if err := lookUpRacks(s.Client, found, refresh); err != nil {
-			s.Host.Logger().Warn(failed, "error", err)
-		}
-		done <- found
-	}()
-
-	select {
-	case found := <-done:
-		return found
-	case <-time.After(cmp.Or(s.Timeout, host.DefaultTimeout)):
-		s.Host.Logger().Warn(failed, "error", "timed out")
-		return topics
+	found, err := lookUp(s, "the racks of partitions", func() ([]strategy.Topic, error) {
+		found := slices.Clone(topics) // an attempt that has timed out may go on
+		return found, s.setRacks(found, refresh)
+	}, strategy.InputRacks, strategy.InputLeaderRacks)
+	if found == nil {
+		return topics, err
 	}
+	return found, err
 }
 
-// lookUpRacks sets the racks of each topic's partitions. If the metadata
-// refresh fails, it uses the client's cached metadata.
-func lookUpRacks(client sarama.Client, topics []strategy.Topic, refresh bool) error {
-	var failure error
+// setRacks sets the racks of each topic's partitions. An error means that some
+// are missing.
+func (s *Strategy) setRacks(topics []strategy.Topic, refresh bool) (failure error) {
+	client := s.Client
 	if refresh {
 		names := make([]string, len(topics))
 		for i := range topics {
 			names[i] = topics[i].Name
 		}
-		failure = client.RefreshMetadata(names...)
+
+		// One partition without a leader fails the refresh, and must not keep
+		// the others from being assigned.
+		if err := client.RefreshMetadata(names...); err != nil {
+			s.Host.Logger().Warn("refreshing the racks of partitions failed; using the known ones", "error", err)
+		}
 	}
 
 	// The client never learns the rack of a broker that it has first met as a
@@ -57,7 +49,7 @@ func lookUpRacks(client sarama.Client, topics []strategy.Topic, refresh bool) er
 	brokers := client.Brokers()
 	if refresh && slices.ContainsFunc(brokers, func(b *sarama.Broker) bool { return b.Rack() == "" }) {
 		listed, err := listBrokers(client, topics[0].Name)
-		failure = cmp.Or(failure, err)
+		failure = err
 		brokers = append(brokers, listed...)
 	}
 

@@ -63,13 +63,21 @@ func (s *Strategy) SupportedProtocols() []sarama.RebalanceProtocol {
 }
 
 // Plan runs the assignor. The plan lists every member, even those without
-// partitions. It fails only if the group is invalid.
+// partitions. It fails if the group is invalid, and with [ErrLookup].
 func (s *Strategy) Plan(
 	members map[string]sarama.ConsumerGroupMemberMetadata, topics map[string][]int32,
 ) (sarama.BalanceStrategyPlan, error) {
-	join := s.decode(members)
+	instances, err := s.instanceIDs()
+	if err != nil {
+		return nil, err
+	}
 	list, sparse := listTopics(topics)
-	list = s.withRacks(list, !s.GroupsClient)
+	list, err = s.withRacks(list, !s.GroupsClient)
+	if err != nil {
+		return nil, err
+	}
+
+	join := s.decode(members, instances)
 	group := join.Group(s.Group, join.NextGeneration(s.Host.Previous().Generation), s.leader(join, members), list)
 	result, err := s.Host.Assign(context.Background(), host.Request{Join: join, Group: group})
 	if err != nil {
@@ -128,9 +136,10 @@ func (s *Strategy) SetLeads(leads bool) {
 }
 
 // decode converts the metadata that Sarama has parsed.
-func (s *Strategy) decode(members map[string]sarama.ConsumerGroupMemberMetadata) *protocol.Join {
+func (s *Strategy) decode(
+	members map[string]sarama.ConsumerGroupMemberMetadata, instances map[string]string,
+) *protocol.Join {
 	list := make([]protocol.JoinMember, 0, len(members))
-	instances := s.instanceIDs()
 	for id, m := range members {
 		said := &protocol.Subscription{Topics: m.Topics, UserData: m.UserData, Generation: strategy.NoGeneration}
 		for _, o := range m.OwnedPartitions {
