@@ -146,6 +146,7 @@ func (g *group) refreshMetadata(ctx context.Context, topics []string) error {
 	})
 	defer slow.Stop()
 	err := g.client.refresh(refreshing, topics...)
+	g.shared.Growth.NoteMissing(g.client, topics, err)
 	if g.closing.Err() != nil {
 		return sarama.ErrClosedConsumerGroup
 	}

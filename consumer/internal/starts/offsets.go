@@ -197,6 +197,19 @@ func (t *Tracker) Resumes(name string) {
 	}
 }
 
+// FollowsOffset reports whether the group is known to have an offset for a lower
+// partition of the same topic.
+func (t *Tracker) FollowsOffset(p strategy.TopicPartition) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for partition, has := range t.topicLocked(p.Topic).hasOffset {
+		if has && partition < p.Partition {
+			return true
+		}
+	}
+	return false
+}
+
 // Committed records an ordinary commit of the member.
 func (t *Tracker) Committed(o wire.Offset) {
 	if !t.Active() {

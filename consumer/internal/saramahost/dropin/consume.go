@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"math"
 	"slices"
 	"time"
 
@@ -173,6 +174,10 @@ func (s *Sessions) tryBegin(ctx context.Context, topics []string, h sarama.Consu
 	session := s.newSessionLocked(ctx, topics, h)
 	s.session = session
 	session.claimLocked()
+	claims := session.Claims()
+	for _, topic := range topics { // the count says only that the topic exists
+		s.opts.Group.Growth.NoteSession(topic, math.MaxInt32, claims[topic])
+	}
 	return session
 }
 

@@ -53,6 +53,9 @@ type Options struct {
 type Group struct {
 	// Refusal is an error of OnAssign that no retry can mend, or nil.
 	Refusal atomic.Pointer[error]
+	// Growth has the topics that Consume has found missing. The member itself
+	// sees partitions appear.
+	Growth resume.Growth
 
 	paused    sync.Map      // the set of partitions that the application has paused
 	abandoned *groupSession // only the caller of Consume uses it

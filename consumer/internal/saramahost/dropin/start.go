@@ -11,13 +11,14 @@ import (
 	"github.com/assignkit/assignkit/consumer/internal/fetch"
 	"github.com/assignkit/assignkit/consumer/internal/finished"
 	"github.com/assignkit/assignkit/consumer/internal/partition"
+	"github.com/assignkit/assignkit/consumer/internal/saramahost/resume"
 	"github.com/assignkit/assignkit/consumer/internal/wait"
 	"github.com/assignkit/assignkit/strategy"
 )
 
 // seek moves the partition to the claim's start, and returns that start. It
 // keeps the current fetch and its records if they begin there.
-func (c *claim) seek(current *fetch.Partition, openedAt callbacks.Start, commits bool) callbacks.Start {
+func (c *claim) seek(current *fetch.Partition, openedAt callbacks.Start, commits, added bool) callbacks.Start {
 	f := c.feed
 	f.sending.Lock()
 	defer f.sending.Unlock()
@@ -39,6 +40,8 @@ func (c *claim) seek(current *fetch.Partition, openedAt callbacks.Start, commits
 		c.initial = f.mark.Offset
 	case resume != none:
 		to = partition.AtOffset(resume)
+	case added:
+		to = callbacks.Start{From: callbacks.FromEarliest}
 	}
 
 	if to != f.position || to.From == callbacks.FromLatest || current == nil || hasFailed(current.State()) {
@@ -172,7 +175,8 @@ func (c *claim) open() error {
 	if !ready || wait.Closed(c.ctx.Done()) {
 		return nil
 	}
-	start := c.seek(current, openedAt, sessions.evidence.Resumes(feed.at.Topic))
+	added := openedAt.From == callbacks.FromLatest && c.isAdded()
+	start := c.seek(current, openedAt, sessions.evidence.Resumes(feed.at.Topic), added)
 
 	var state fetch.State
 	var first fetch.Position
@@ -209,6 +213,23 @@ func (c *claim) open() error {
 		return c.checkRange()
 	}
 	return nil
+}
+
+// isAdded reports whether a partition that would start at the log's end is
+// added, by the rule in package resume. The member has already given a start to
+// those that it saw appear while it was running.
+func (c *claim) isAdded() bool {
+	f, sessions := c.feed, c.session.parent
+	f.Lock()
+	undecided := f.byDefault && f.began == none && !f.mark.Moved
+	f.Unlock()
+	if !undecided || sessions.opts.Group.Growth.Appeared(f.at, &sessions.evidence) {
+		return undecided
+	}
+
+	starts := sessions.member.Starts
+	return starts.FollowsOffset(f.at) &&
+		len(resume.Young(c.ctx, []strategy.TopicPartition{f.at}, starts.ListOffsets, sessions.member.Log)) > 0
 }
 
 // checkRange looks up both ends of a log that cannot be fetched at present, and
@@ -320,6 +341,10 @@ func (c *claim) noteStart(to callbacks.Start, first fetch.Position, state fetch.
 func (c *claim) noteStop(panicked bool) {
 	f := c.feed
 	last, received := c.buffer.last()
+	if received {
+		c.session.parent.opts.Group.Growth.NoteRecords(f.at.Topic)
+	}
+
 	f.Lock()
 	defer f.Unlock()
 	switch {

@@ -17,6 +17,18 @@
 //
 // A library retries a record without returning an error, so its failures do not
 // show. If one runs the handler, AutoCommit takes the place of the last two signs.
+//
+// # Added partitions
+//
+// A partition without a commit starts at its first record if it is added. It is
+// added once one of these holds:
+//
+//   - The member saw it appear, or saw its topic appear. If the handler has had
+//     records of the topic, the program must also resume in it.
+//   - A lower partition of its topic has a commit, and its first record is less
+//     than an hour old. A member that has just started knows no more.
+//
+// The start of an added partition is stored by the same rule as any other.
 package resume
 
 import "sync"
