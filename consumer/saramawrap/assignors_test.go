@@ -269,8 +269,9 @@ func TestChangingTheAssignorOfALiveGroup(t *testing.T) {
 				r.awaitEqualShares(a, b)
 				return
 			}
-			if err := b.Result(); !errors.Is(err, sarama.ErrInconsistentGroupProtocol) {
-				t.Errorf("Consume() = %v, want ErrInconsistentGroupProtocol", err)
+			err := b.Result()
+			if !errors.Is(err, sarama.ErrInconsistentGroupProtocol) || !strings.Contains(err.Error(), "Options.Bridge") {
+				t.Errorf("Consume() = %v, want ErrInconsistentGroupProtocol and the fix", err)
 			}
 		})
 	}

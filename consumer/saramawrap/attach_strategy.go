@@ -2,7 +2,6 @@ package saramawrap
 
 import (
 	"bytes"
-	"context"
 	"errors"
 	"maps"
 	"slices"
@@ -159,9 +158,7 @@ func (s *sharedStrategy) isUndated(topics []string, siblings []protocol.Sibling)
 // stable. It waits only briefly, as the member sends no heartbeats meanwhile.
 // In doubt it reports true, so that a failed request causes no rebalance.
 func (a *Attachment) mayBeStable() bool {
-	ctx, cancel := context.WithTimeout(a.open, a.brokers.client.Config().Consumer.Group.Session.Timeout/10)
-	defer cancel()
-	state, err := a.brokers.groupState(ctx)
+	state, err := a.brokers.groupStateSoon(a.open)
 	if err != nil {
 		a.log.Warn("describing the group failed; joining with the earlier user data", "error", err)
 		return true

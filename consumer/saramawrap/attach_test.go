@@ -470,3 +470,16 @@ func TestUsedAttachmentReportsNothing(t *testing.T) {
 		t.Errorf("got this log, want no errors or warnings:\n%s", &l.logs)
 	}
 }
+
+// The library closes its group only after the session has ended, which the
+// attachment cannot see.
+func TestAttachmentWaitsForNoCoordinatorWithoutBrokers(t *testing.T) {
+	r := newRig(t, 1, 0)
+	a := r.start("a", adjusted(attached(setup{}), func(c *sarama.Config) { c.Metadata.Retry.Backoff = 0 }))
+	r.settle(a)
+
+	r.cluster.Close()
+	a.waitFor("lost")
+
+	a.logs.HasLines(t, "confirming ownership failed; retrying", 0)
+}

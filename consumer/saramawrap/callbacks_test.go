@@ -163,7 +163,7 @@ func TestFailedOnRevokeIsOnlyLogged(t *testing.T) {
 			r.settle(a, r.start("b", setup{}))
 
 			a.expectSteps("assign setup cleanup revoke assign setup")
-			if n := a.logs.Count(`ERROR msg="partitions revoked"`); n != 1 {
+			if n := a.logs.Count(`ERROR msg="revoking partitions failed"`); n != 1 {
 				t.Errorf("the failure was logged %d times, want once", n)
 			}
 		})
@@ -423,4 +423,22 @@ func TestEveryFieldIsSet(t *testing.T) {
 	if n := a.logs.Count("OnPrepare will not be called"); n != 1 {
 		t.Errorf("got %d warnings about OnPrepare, want 1", n)
 	}
+}
+
+func TestRepeatedFailuresOfOnAssignAreLimited(t *testing.T) {
+	r := newRig(t, 1, 0)
+	var calls atomic.Int32
+	s := setup{}
+	s.Callbacks = callbacks.Funcs{OnAssign: func(context.Context, *callbacks.Assignment) error {
+		if calls.Add(1) <= 15 {
+			return errStore
+		}
+		return nil
+	}}
+
+	a := r.start("a", s)
+	r.settle(a)
+
+	a.logs.HasLines(t, `level=ERROR msg="assigning partitions failed"`, 10)
+	a.logs.HasLines(t, `msg="partitions assigned"`, 1)
 }

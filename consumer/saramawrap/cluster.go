@@ -20,6 +20,7 @@ import (
 func newClient(addrs []string, config *sarama.Config) (sarama.Client, error) {
 	own := new(*config)
 	own.Metadata.Full = false                              // or NewClient would connect at once
+	own.Metadata.AllowAutoTopicCreation = false            // a deleted topic must not come back
 	own.MetricRegistry = sarama.NewConfig().MetricRegistry // closing a client unregisters its metrics
 	return sarama.NewClient(addrs, own)
 }
@@ -40,10 +41,8 @@ func (b brokers) newCluster() (host.Cluster, error) {
 	for _, broker := range b.client.Brokers() {
 		addrs = append(addrs, broker.Addr())
 	}
-	config := new(*b.client.Config())
-	config.Metadata.AllowAutoTopicCreation = false // a deleted topic must not come back
 
-	client, err := newClient(addrs, config)
+	client, err := newClient(addrs, b.client.Config())
 	if err != nil {
 		return nil, err
 	}

@@ -120,6 +120,13 @@ func (b brokers) groupState(ctx context.Context) (string, error) {
 	})
 }
 
+// groupStateSoon is groupState for a caller that must wait only briefly.
+func (b brokers) groupStateSoon(ctx context.Context) (string, error) {
+	ctx, cancel := context.WithTimeout(ctx, b.client.Config().Consumer.Group.Session.Timeout/10)
+	defer cancel()
+	return b.groupState(ctx)
+}
+
 // heartbeat sends one heartbeat, and returns its error code as the error.
 func (b brokers) heartbeat(coordinator *sarama.Broker, e callbacks.Event) error {
 	request := &sarama.HeartbeatRequest{GroupId: b.group, MemberId: e.Member, GenerationId: e.Generation}

@@ -31,14 +31,22 @@
 //     warns of that in each rebalance.
 //   - In a cooperative group, a Notifier gets no member ID.
 //
+// The leader looks up instance IDs and the racks of partitions. If the assignor
+// declares such an input, the leader repeats a failed lookup for up to 5 s. If
+// that fails too, it computes no assignment, and joins again. Under an
+// attachment, the library gets that error from Consume.
+//
+// If an assignor uses signals, a claim's channel closes as soon as the session
+// ends, without the records that Sarama has buffered. That channel has no buffer,
+// so a handler that collects batches must wait for its records.
+//
 // # Offsets under OffsetNewest
 //
 // An eager group commits where partitions without a commit have started, once
 // the program shows that it resumes; docs/migrate/from-sarama.md lists the signs.
-// A restart then skips no records. Under the constructors, a partition that the
-// member sees appear is read from its beginning. A member that neither marks nor
-// fails learns of the group's commits, and stores its starts, when its session
-// ends.
+// A restart then skips no records. A member that neither marks nor fails stores
+// its starts when its session ends. The same page says which partitions count as
+// added, and are read from their beginning.
 //
 // A commit that retention has passed resumes at the log's start, and so does
 // such an offset that Setup chooses. A claim cannot seek, so the session ends
@@ -82,14 +90,16 @@
 //     for Sarama to commit the marks.
 //   - If the coordinator is unavailable after Cleanup, the wrapper waits 15 s
 //     for a new one, and then calls OnLost. It does not wait once Consume is
-//     cancelled or Close is called.
+//     cancelled or Close is called. An attachment cannot see those calls after
+//     the session's end, so it waits only while some broker responds.
 //
 // # Starts
 //
-// A start that OnAssign sets becomes Sarama's mark, so it is committed even
-// before a record is handled. One before the log moves to the log's start, with
-// a warning. After the log's end, Sarama reads from Offsets.Initial. With
-// OffsetOldest, it then ignores marks below the start.
+// A start that OnAssign sets becomes Sarama's mark. With AutoCommit, it is
+// committed before Setup, so that it cannot undo a transaction's commit later.
+// A start before the log moves to the log's start, with a warning. After the
+// log's end, Sarama reads from Offsets.Initial. With OffsetOldest, it then
+// ignores marks below the start.
 //
 // If a partition has no leader, a FromOffset start holds up no other partition.
 // Should it then prove to be before the log, the session ends once. If the
@@ -100,8 +110,10 @@
 //
 // # Costs
 //
-// Records go from Sarama straight to the handler. With callbacks or
-// OffsetNewest, the wrapper sees each mark, without a lock or an allocation.
+// Records go from Sarama straight to the handler, unless an assignor uses
+// signals. A goroutine then passes each record on; docs/reference/benchmarks.md
+// has its cost. With callbacks or OffsetNewest, the wrapper sees each mark,
+// without a lock or an allocation.
 //
 // With Assignors, it adds these requests:
 //
@@ -113,14 +125,16 @@
 //   - For lag or rate, ListOffsets and OffsetFetch on the leader, at each
 //     Signals.Interval and in each rebalance. These have connections of their own.
 //   - With Metrics, DescribeGroups on a follower whose assignment has no user
-//     data, to see whether the broker has computed it.
+//     data, to see whether the broker has computed it. Rejoin sends it on such
+//     a follower even without Metrics.
 //
 // With Callbacks, it adds these:
 //
 //   - OffsetFetch and Heartbeat once in each session, and twice if it ends
 //     outside a rebalance.
 //   - A Heartbeat at each heartbeat interval during OnRevoke.
-//   - ListOffsets in each session that has starts.
+//   - ListOffsets in each session that has starts, and OffsetCommit if a start
+//     differs from the commit.
 //
 // Under OffsetNewest, it adds these:
 //
@@ -128,6 +142,8 @@
 //     failure, and at a topic's first mark. Without AutoCommit, the Commit after
 //     a partition's first mark takes the place of the last.
 //   - OffsetCommit, whenever it stores starts.
+//   - OffsetFetch before OnAssign, until the member has seen a commit of each
+//     claimed partition. ListOffsets follows if a partition may be added.
 //   - OffsetFetch for each claim whose offset is out of range.
 //
 // After an offset was before the log, each session sends OffsetFetch and

@@ -104,6 +104,9 @@ func (r *kafkaRig) noticeTheBrokersAssignor() {
 		return c.Run(ctx, func(context.Context, *consumer.Message) error { return nil })
 	})
 	member.await("assignor_replaced 1")
+	if err := a.rejoin(); err == nil || !strings.Contains(err.Error(), "KIP-848") {
+		r.Errorf("Rejoin() = %v, want an error that names KIP-848", err)
+	}
 
 	r.must(c.Close())
 	r.must(other.Result())

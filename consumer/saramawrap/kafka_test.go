@@ -142,6 +142,7 @@ func TestKafkaWrapper(t *testing.T) {
 
 	// These need a quiet topic.
 	for name, run := range map[string]func(*rig){
+		"grown":          func(r *rig) { r.growWhileStopped(k.Client()) },
 		"stuck":          func(r *rig) { r.holdUpAnEdit("") },
 		"stuck-static":   func(r *rig) { r.holdUpAnEdit("a") },
 		"refused":        func(r *rig) { r.refuseAMember("") },
@@ -155,6 +156,24 @@ func TestKafkaWrapper(t *testing.T) {
 			run(&rig{T: t, name: name, addrs: k.Addrs(), partitions: 2, handled: map[string]int{}})
 		})
 	}
+}
+
+// growWhileStopped adds a partition that no member sees appear.
+func (r *rig) growWhileStopped(client *kafkatest.Client) {
+	s := setup{adjust: func(c *sarama.Config) { c.Consumer.Offsets.Initial = sarama.OffsetNewest }}
+	first := r.start("a", setup{})
+	client.Produce(r, r.name, 0, "old")
+	first.WaitRecords(1)
+	first.stop()
+
+	admin, err := sarama.NewClusterAdmin(r.addrs, kafkatest.ClientConfig())
+	r.must(err)
+	defer admin.Close()
+	r.must(admin.CreatePartitions(r.name, 3, nil, false))
+	client.Await(r, r.name, 3)
+	client.Produce(r, r.name, 2, "first", "second")
+
+	r.start("b", s).expectRecords(r.name+"-2@0", r.name+"-2@1")
 }
 
 func inAndOutUnderTraffic(newStrategy func() sarama.BalanceStrategy) func(*kafkaRig) {
@@ -259,6 +278,27 @@ func (r *kafkaRig) saveAndResume() {
 }
 
 // The members save their state, read nothing again, and still apply edits.
+// Kafka calls a new group dead until its first record is replicated.
+func TestKafkaNewGroupsHaveInstanceIDs(t *testing.T) {
+	k := kafkatest.Start(t, kafkatest.Config{Brokers: 3})
+	client := k.Client()
+	client.Create(t, "pinned", 2)
+
+	for n := range 40 {
+		r := &rig{T: t, name: fmt.Sprint("pinned-", n), addrs: k.Addrs(), handled: map[string]int{}}
+		awaitCoordinator(t, client, r.name)
+		s := r.pinned()
+		s.topic = "pinned"
+		a := r.start("a", s)
+
+		a.waitFor("setup")
+		if claims := (*a.session.Load()).Claims()[s.topic]; len(claims) != 2 {
+			t.Errorf("the member of group %s has the partitions %v, want both", r.name, claims)
+		}
+		a.stop()
+	}
+}
+
 func TestKafkaCoordinatorKilled(t *testing.T) {
 	k := kafkatest.Start(t, kafkatest.Config{Brokers: 3})
 	r := newKafkaRig(t, k, "killed", 6)

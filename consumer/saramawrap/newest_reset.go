@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 
 	"github.com/IBM/sarama"
@@ -25,6 +26,9 @@ import (
 // to at most its own. So any series of them confines the commit to a range.
 type clamp struct{ low, high int64 }
 
+// unmoved leaves any commit as it is.
+var unmoved = clamp{low: -1, high: math.MaxInt64}
+
 func (c clamp) mark(offset int64) clamp  { return clamp{max(c.low, offset), max(c.high, offset)} }
 func (c clamp) reset(offset int64) clamp { return clamp{min(c.low, offset), min(c.high, offset)} }
 func (c clamp) apply(commit int64) int64 { return min(max(commit, c.low), c.high) }
@@ -41,6 +45,13 @@ func (s *resumingSession) noteMove(p strategy.TopicPartition, move func(clamp, i
 	if start := s.claims[p]; start != nil {
 		start.moves = move(start.moves, offset)
 	}
+}
+
+// isMoved reports whether OnAssign or Setup has chosen a partition's offset.
+func (s *resumingSession) isMoved(p strategy.TopicPartition) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.claims[p].moves != unmoved
 }
 
 // fetchWanted returns the offsets at which Sarama tries to open the claims. It

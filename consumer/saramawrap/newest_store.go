@@ -11,6 +11,7 @@ import (
 	"github.com/IBM/sarama"
 
 	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/internal/partitionlist"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -34,7 +35,8 @@ type lookups struct {
 // once to open a claim, and a second time if the offset was out of range.
 type logRange struct {
 	start, end int64
-	count      int // of lookups; each asks for the end, and then for the start
+	count      int  // of lookups; each asks for the end, and then for the start
+	rewound    bool // the log's start stands in for its end
 }
 
 func newLookups() *lookups { return &lookups{logs: map[strategy.TopicPartition]logRange{}} }
@@ -58,6 +60,15 @@ func (l *lookups) note(p strategy.TopicPartition, at, offset int64) {
 		log.count++
 	}
 	l.logs[p] = log
+}
+
+// rewind makes a claim under OffsetNewest begin at the log's start, by treating
+// that as the log's end. The partition must have no commit, which Sarama would
+// find out of range.
+func (l *lookups) rewind(p strategy.TopicPartition) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.logs[p] = logRange{count: l.logs[p].count, rewound: true}
 }
 
 func (l *lookups) set(p strategy.TopicPartition, log logRange) {
@@ -153,24 +164,27 @@ func (s *resumingSession) write(ctx context.Context, parts []strategy.TopicParti
 // fetchTopics fetches the group's offsets of the partitions' whole topics. A
 // commit in any partition, even another member's, shows that the program
 // resumes in that topic.
-func (s *resumingSession) fetchTopics(
+func (m *member) fetchTopics(
 	ctx context.Context, parts []strategy.TopicPartition,
 ) (map[strategy.TopicPartition]callbacks.Offset, error) {
-	brokers := s.brokers
+	brokers := m.brokers
+	settings := &brokers.client.Config().Consumer
 	found, err := ask(ctx, brokers, func(c *sarama.Broker) (map[strategy.TopicPartition]callbacks.Offset, error) {
-		topics := map[string][]int32{}
-		for _, p := range parts {
-			all, err := brokers.client.Partitions(p.Topic)
+		topics := partitionlist.ToMap(strategy.ByTopic(parts))
+		for topic, asked := range topics {
+			all, err := brokers.client.Partitions(topic)
 			if err != nil {
 				return nil, err
 			}
-			topics[p.Topic] = all
+
+			// The client's metadata may be older than an added partition.
+			topics[topic] = slices.Compact(slices.Sorted(slices.Values(slices.Concat(all, asked))))
 		}
 
 		// These settings suggest a handler that commits in transactions. An
 		// open one may be about to commit the partition, so ask to be told of
 		// it.
-		transacts := !s.autoCommits() || s.config.Consumer.IsolationLevel == sarama.ReadCommitted
+		transacts := !settings.Offsets.AutoCommit.Enable || settings.IsolationLevel == sarama.ReadCommitted
 		return brokers.fetchOffsets(c, topics, transacts)
 	})
 	if err != nil {
@@ -178,7 +192,7 @@ func (s *resumingSession) fetchTopics(
 	}
 
 	for p := range found {
-		s.evidence.Committed(p.Topic)
+		m.evidence.Committed(p.Topic)
 	}
 	return found, nil
 }

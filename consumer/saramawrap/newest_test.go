@@ -2,10 +2,13 @@ package saramawrap_test
 
 import (
 	"context"
+	"fmt"
 	"log/slog"
 	"maps"
+	"slices"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/IBM/sarama"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -222,6 +225,36 @@ func TestAddedPartitionStartsAtItsBeginning(t *testing.T) {
 			}
 		})
 	}
+}
+
+// The topic grows to four partitions. The member that was idle gets some.
+func TestIdleMemberReadsAddedPartitions(t *testing.T) {
+	inBothWays(t, 1, func(r *rig) {
+		r.commit(0, 0, "")
+		s := adjusted(with(cooperativeSticky), func(c *sarama.Config) { c.Consumer.Offsets.Initial = sarama.OffsetNewest })
+		a := r.start("a", s)
+		r.settle(a)
+		b := r.start("b", s)
+		r.settle(a, b)
+
+		r.partitions = 4
+		r.must(embeddedtest.Admin(r, r.cluster).CreatePartitions(r.name, 4, nil, false))
+		config := sarama.NewConfig()
+		config.Producer.Partitioner = sarama.NewManualPartitioner
+		var want []string
+		for partition := int32(1); partition < 4; partition++ {
+			record := &sarama.ProducerMessage{Topic: r.name, Partition: partition, Timestamp: time.Now()}
+			embeddedtest.Send(r, r.addrs, config, record)
+			want = append(want, fmt.Sprint(partition, "@0"))
+		}
+		r.must(a.rejoin())
+
+		embeddedtest.Eventually(r, "the records of all added partitions are read", func() bool {
+			r.mu.Lock()
+			defer r.mu.Unlock()
+			return !slices.ContainsFunc(want, func(record string) bool { return r.handled[record] == 0 })
+		})
+	})
 }
 
 // Each partition has two records at the join, and gets a third during OnAssign.

@@ -3,6 +3,7 @@ package saramawrap
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"sync/atomic"
 
@@ -34,9 +35,9 @@ type offers struct {
 	static      bool
 	cooperative bool
 
-	requested atomic.Bool   // a rebalance is wanted, and no join has served that
-	rebalance chan struct{} // wakes the session for it
-	asking    bool          // joins ask for that rebalance, until one gets an assignment
+	requested atomic.Pointer[string] // the reason for a rebalance that no join has served yet
+	rebalance chan struct{}          // wakes the session for it
+	asking    bool                   // joins ask for that rebalance, until one gets an assignment
 
 	// beforeJoin resets led and deliver, and OnAssignment sets them.
 	led     bool                        // this member has computed the assignment
@@ -76,6 +77,17 @@ func (o *Options) newOffers(b brokers) (*offers, error) {
 	return all, nil
 }
 
+// explainMismatch adds the fix to the coordinator's refusal of a member that has
+// no strategy in common with the group.
+func (o *offers) explainMismatch(err error) error {
+	var names []string
+	for _, s := range o.strategies {
+		names = append(names, s.Name())
+	}
+	return fmt.Errorf("saramawrap: the group's members offer none of the strategies %q; if they use Sarama's, "+
+		"set Options.Bridge and configure the same, and otherwise list their assignor too: %w", names, err)
+}
+
 // start starts the assignors, until ctx ends.
 func (o *offers) start(ctx context.Context) error {
 	client := host.Client{Context: ctx, Rebalance: o.requestRebalance}
@@ -92,7 +104,7 @@ func (o *offers) start(ctx context.Context) error {
 // request. It does not block.
 func (o *offers) requestRebalance(cause membership.Cause, reason string) {
 	o.meter.request(cause, reason)
-	o.requested.Store(true)
+	o.requested.Store(&reason)
 	select {
 	case o.rebalance <- struct{}{}:
 	default:
@@ -145,7 +157,7 @@ func (o *offers) beforeJoin() {
 
 	// A requested rebalance needs new user data. A request after this point may
 	// be for data that the join lacks, so it gets a rebalance of its own.
-	if o.requested.Swap(false) {
+	if o.requested.Swap(nil) != nil {
 		o.asking = true
 		o.endedQuietly = false
 		o.repeating = false

@@ -233,8 +233,8 @@ func (a *app) stop() {
 }
 
 func (a *app) Setup(s sarama.ConsumerGroupSession) error {
-	a.Notef("setup")
 	a.session.Store(&s)
+	a.Notef("setup")
 	if a.setup.setup != nil {
 		return a.setup.setup(s)
 	}

@@ -19,7 +19,6 @@ import (
 	"github.com/assignkit/assignkit/consumer/saramawrap"
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 	"github.com/assignkit/assignkit/internal/testkit/membertest"
-	"github.com/assignkit/assignkit/strategies/sticky"
 )
 
 // asDynamicAndStatic runs a test for each kind of member. The rig's sessions last a
@@ -282,10 +281,10 @@ func inSession(t testing.TB, o saramawrap.Options, initial int64, run func(saram
 	}
 }
 
-// Without callbacks and OffsetNewest, nothing stands between the handler and
+// Without options and OffsetNewest, nothing stands between the handler and
 // Sarama.
 func TestHandlerGetsSaramasSession(t *testing.T) {
-	inSession(t, with(sticky.Assignor{}).Options, sarama.OffsetOldest, func(s sarama.ConsumerGroupSession) {
+	inSession(t, saramawrap.Options{}, sarama.OffsetOldest, func(s sarama.ConsumerGroupSession) {
 		if got := reflect.TypeOf(s).Elem().PkgPath(); got != reflect.TypeFor[sarama.Config]().PkgPath() {
 			t.Errorf("the session is from package %s, want Sarama's own", got)
 		}

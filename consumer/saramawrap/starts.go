@@ -64,6 +64,7 @@ func (o *ownership) moveMarks(
 	offsets map[strategy.TopicPartition]int64, committed map[strategy.TopicPartition]callbacks.Offset,
 ) {
 	o.starts = map[strategy.TopicPartition]callbacks.Offset{}
+	moved := false
 	for p, offset := range offsets {
 		found, ok := committed[p]
 		o.starts[p] = callbacks.Offset{Offset: offset, Metadata: found.Metadata}
@@ -77,6 +78,13 @@ func (o *ownership) moveMarks(
 			continue
 		}
 		o.marks.moveTo(p, o.starts[p])
+		moved = true
+	}
+
+	// Sarama's next automatic commit could come after a transaction's, and undo
+	// that.
+	if moved && o.config.Consumer.Offsets.AutoCommit.Enable {
+		commitWithin(o.session, o.config.Consumer.Group.Session.Timeout/10)
 	}
 }
 

@@ -50,6 +50,8 @@ type assignors struct {
 	brokers brokers
 	meter   *meter
 	current atomic.Pointer[balance.Strategy] // the last that got an assignment; at first list[0]
+	// mayBeReplaced says that the broker may have computed the last assignment.
+	mayBeReplaced atomic.Bool
 }
 
 // newAssignors returns a strategy for each assignor. They keep the protocol of
@@ -90,7 +92,8 @@ func (o *Options) newAssignors(b brokers) (*assignors, error) {
 		// The leader looks the group up between JoinGroup and SyncGroup,
 		// without heartbeats. A lookup that hangs must not use up its session
 		// timeout.
-		if b.attached {
+		s.Timeout = min(host.DefaultTimeout, config.Consumer.Group.Session.Timeout/2)
+		if b.attached { // its lookup of racks sends requests too
 			s.Timeout = min(host.DefaultTimeout, config.Consumer.Group.Session.Timeout/4)
 		}
 		all.list = append(all.list, s)
@@ -124,7 +127,7 @@ func (all *assignors) start(client host.Client, isOwn func(member string) bool) 
 }
 
 // rejoin implements Rejoin for a group or an attachment. Their Close ends open.
-func (all *assignors) rejoin(open context.Context, request host.Rebalance, reason string) error {
+func (all *assignors) rejoin(open context.Context, rebalance host.Rebalance, reason string) error {
 	switch {
 	case open.Err() != nil:
 		return sarama.ErrClosedConsumerGroup
@@ -133,7 +136,17 @@ func (all *assignors) rejoin(open context.Context, request host.Rebalance, reaso
 	case len(all.list) == 0:
 		return errors.New("saramawrap: Rejoin needs Assignors")
 	}
-	request(membership.Asked, reason)
+
+	// Ask each time, because the broker converts a group, and converts it back,
+	// without a rebalance. DescribeGroups calls a converted group dead. A failed
+	// request must not cost the rebalance.
+	if all.mayBeReplaced.Load() {
+		if state, _ := all.brokers.groupStateSoon(open); state == "Dead" {
+			return errors.New("saramawrap: Rejoin cannot run the assignor, as the broker assigns the group; " +
+				"stop the members that use group.protocol=consumer (KIP-848)")
+		}
+	}
+	rebalance(membership.Asked, reason)
 	return nil
 }
 
@@ -156,7 +169,8 @@ func (all *assignors) assigned(s *balance.Strategy, a *sarama.ConsumerGroupMembe
 
 	// An assignment that the broker has computed has no user data. So a leader,
 	// or a follower that has got some, need not ask.
-	all.meter.checkReplaced(all.brokers, !led && len(a.UserData) == 0)
+	all.mayBeReplaced.Store(!led && len(a.UserData) == 0)
+	all.meter.checkReplaced(all.brokers, all.mayBeReplaced.Load())
 }
 
 // subscriptionLacksGeneration reports whether config.Version is too old for

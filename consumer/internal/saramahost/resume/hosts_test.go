@@ -45,6 +45,7 @@ type program struct {
 	config    *sarama.Config
 	callbacks callbacks.Callbacks
 
+	setup  func(session) // may be nil
 	handle func(session, message) error
 	closed error // what ConsumeClaim returns when Messages closes
 
@@ -54,8 +55,12 @@ type program struct {
 
 // inEveryHost runs a test under saramagroup, the wrapper's constructor and Wrap.
 func inEveryHost(t *testing.T, autoCommit bool, test func(*program)) {
+	inHosts(t, []string{"saramagroup", "constructor", "Wrap"}, autoCommit, test)
+}
+
+func inHosts(t *testing.T, hosts []string, autoCommit bool, test func(*program)) {
 	t.Parallel()
-	for _, host := range []string{"saramagroup", "constructor", "Wrap"} {
+	for _, host := range hosts {
 		t.Run(host, func(t *testing.T) {
 			t.Parallel()
 			topic := embedded.Topic{Name: name, Partitions: 2, Records: []int{5}}
@@ -79,7 +84,13 @@ func (p *program) must(err error) {
 	}
 }
 
-func (*program) Setup(session) error   { return nil }
+func (p *program) Setup(s session) error {
+	if p.setup != nil {
+		p.setup(s)
+	}
+	return nil
+}
+
 func (*program) Cleanup(session) error { return nil }
 
 func (p *program) ConsumeClaim(s session, claim sarama.ConsumerGroupClaim) error {
@@ -94,9 +105,8 @@ func (p *program) ConsumeClaim(s session, claim sarama.ConsumerGroupClaim) error
 	return p.closed
 }
 
-// start runs sessions until one has given the handler a claim, and lets that one
-// go on. stop closes the group.
-func (p *program) start() (stop func()) {
+// open creates the program's group, and returns the handler for it.
+func (p *program) open() (sarama.ConsumerGroup, sarama.ConsumerGroupHandler) {
 	p.Helper()
 	logger := slog.New(slog.NewTextHandler(p.Output(), nil))
 	options := saramawrap.Options{Callbacks: p.callbacks, Logger: logger}
@@ -114,6 +124,15 @@ func (p *program) start() (stop func()) {
 	}
 	group, err := open(p.cluster.Addrs(), name, p.config)
 	p.must(err)
+	p.T.Cleanup(func() { _ = group.Close() })
+	return group, handler
+}
+
+// start runs sessions until one has given the handler a claim, and lets that one
+// go on. stop closes the group.
+func (p *program) start() (stop func()) {
+	p.Helper()
+	group, handler := p.open()
 
 	var running sync.WaitGroup
 	running.Go(func() {

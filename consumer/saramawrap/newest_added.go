@@ -1,0 +1,106 @@
+package saramawrap
+
+import (
+	"context"
+
+	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/consumer/internal/saramahost/resume"
+	"github.com/assignkit/assignkit/internal/guard"
+	"github.com/assignkit/assignkit/internal/partitionlist"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// Under OffsetNewest, Sarama starts a partition without a commit at the log's
+// end. For an added partition, that skips the records that were written before
+// the group noticed it. This file starts such a partition at its beginning.
+// Package resume has the rule that says which partitions are added.
+
+// findAdded notes the session's added partitions for startAdded. topics are the
+// subscribed ones, as far as they are known.
+//
+// Call it before OnAssign. The other members of a new group store their starts
+// meanwhile, and those commits would make this member's partitions look added.
+func (s *hostedSession) findAdded(topics []string) {
+	m := s.member
+	ctx, cancel := context.WithTimeout(m.open, checkTimeout)
+	defer cancel()
+
+	claims := s.raw.Claims()
+	for _, topic := range topics {
+		// An attachment's client may have to ask a broker. If that fails,
+		// fetchTopics asks again, and reports the error.
+		all, err := guard.Await(ctx, func() ([]int32, error) { return m.brokers.client.Partitions(topic) })
+		if err == nil {
+			m.growth.NoteSession(topic, int32(len(all)), claims[topic])
+		}
+	}
+
+	// Send no request where a mark will do, or a commit is known. Partition 0
+	// is added only together with its topic.
+	s.added = map[strategy.TopicPartition]bool{}
+	var open []strategy.TopicPartition
+	for p := range callbacks.Each(partitionlist.FromMap(claims)) {
+		switch appeared := m.growth.Appeared(p, &m.evidence); {
+		case appeared && m.evidence.Resumes(p.Topic):
+			s.added[p] = false
+		case appeared, p.Partition > 0 && !m.committedOnce[p]:
+			open = append(open, p)
+		}
+	}
+	if len(open) > 0 {
+		s.checkAdded(ctx, open)
+	}
+}
+
+// checkAdded fetches the group's offsets to find out which partitions are added.
+func (s *hostedSession) checkAdded(ctx context.Context, parts []strategy.TopicPartition) {
+	m := s.member
+	found, err := m.fetchTopics(ctx, parts)
+	if err != nil {
+		m.log.Warn("looking for added partitions failed; they may skip records", "error", err)
+		return
+	}
+
+	lowest := map[string]int32{} // each topic's lowest partition with a commit
+	for p := range found {
+		m.committedOnce[p] = true
+		if other, ok := lowest[p.Topic]; !ok || p.Partition < other {
+			lowest[p.Topic] = p.Partition
+		}
+	}
+
+	var unseen []strategy.TopicPartition
+	for _, p := range parts {
+		_, committed := found[p]
+		switch first, ok := lowest[p.Topic]; {
+		case committed:
+		case m.growth.Appeared(p, &m.evidence):
+			s.added[p] = true
+		case ok && first < p.Partition:
+			unseen = append(unseen, p)
+		}
+	}
+	for _, p := range resume.Young(ctx, unseen, m.brokers.listOffsets, m.log) {
+		s.added[p] = true
+	}
+}
+
+// startAdded makes the claims of added partitions begin at their first record,
+// unless OnAssign or Setup has chosen an offset. It follows the handler's
+// Setup.
+func (s *hostedSession) startAdded() {
+	for p, uncommitted := range s.added {
+		switch {
+		case s.resuming.isMoved(p):
+		case s.member.evidence.Resumes(p.Topic) && (s.resuming.autoCommits() || !uncommitted):
+			// A mark moves only forward, so it leaves any commit as it is.
+			s.resuming.startAt(p, callbacks.Offset{})
+		default:
+			// Sarama would commit a mark. A program that wants only new records
+			// would then read the whole partition after each restart. Without
+			// AutoCommit, that commit could also undo a transaction's.
+			s.member.lookups.rewind(p)
+		}
+	}
+	s.resuming.commitStarts()
+}
