@@ -12,7 +12,7 @@ const (
 	// wait is about five hours.
 	maxDoublings = 6
 	// worsening is a threshold for lag growth. If the highest lag of any member
-	// has grown by this factor since the last rebalance, the next rebalance
+	// has grown by this factor since the earlier rebalances, the next rebalance
 	// waits only for the initial HoldDown.
 	worsening = 1.5
 	// decayTime is how long dry runs with load signals must propose no moves, to
@@ -26,19 +26,20 @@ const (
 // A Trigger decides when measurements justify a rebalance. It enforces a
 // minimum time between rebalances, the hold-down. The hold-down doubles after
 // each rebalance, because an assignor may propose moves in every [DryRun]. It
-// resets when a dry run finds nothing to move.
+// resets once dry runs have found nothing to move for HoldDown, because a single
+// such dry run may be noise.
 //
-// Load comes and goes, so one dry run without moves does not show that a
-// rebalance has helped. With load signals, the hold-down therefore shrinks only
-// slowly, and dry runs must propose moves for all of it.
+// Load comes and goes over longer times. With load signals, the hold-down
+// therefore shrinks only slowly, and dry runs must propose moves for all of it.
 type Trigger struct {
 	HoldDown time.Duration // the minimum time between rebalances; a negative value disables them
 
-	// The last rebalance that the trigger requested. The other three fields are
+	// The last rebalance that the trigger requested. The other four fields are
 	// valid only if requested is true.
 	requested   bool
 	requestedAt Time
-	lagThen     float64 // the highest lag of any member at that time
+	deliberate  bool    // it was for a deliberate change
+	lagThen     float64 // the highest lag of any member at that time; see RecordDryRun
 	stillSlowed bool    // a member was slow then, and in every dry run since
 
 	// The streak is the latest run of consecutive dry runs that propose moves.
@@ -106,9 +107,17 @@ func (t *Trigger) RecordDryRun(now Time, dryRun DryRun) bool {
 		return false
 	}
 
+	// Lag must outgrow all requests since the last reset, or noise would pass
+	// for growth after each low value. With load signals, resets are too rare
+	// for that.
+	if t.level == 0 || dryRun.ByLoad {
+		t.lagThen = 0
+	}
+	t.lagThen = max(t.lagThen, dryRun.Lag)
+
 	t.requested = true
 	t.requestedAt = now
-	t.lagThen = dryRun.Lag
+	t.deliberate = dryRun.Deliberate
 	t.stillSlowed = dryRun.Slowed
 	t.streak = 0
 	t.raiseLevel(1)
@@ -117,13 +126,14 @@ func (t *Trigger) RecordDryRun(now Time, dryRun DryRun) bool {
 
 func (t *Trigger) raiseLevel(by int) { t.level = min(t.level+by, maxDoublings+1) }
 
-// lowerLevel shortens the hold-down after a dry run without moves: at once, or
-// with load signals by one level in each decayTime.
+// lowerLevel shortens the hold-down after a dry run without moves. It resets the
+// level after HoldDown, or at once after a deliberate change, which is no noise.
+// With load signals, it undoes one level in each decayTime.
 func (t *Trigger) lowerLevel(now Time, dryRun DryRun) {
 	switch {
-	case !dryRun.ByLoad:
+	case !dryRun.ByLoad && (t.deliberate || now-t.decayFrom >= t.HoldDown):
 		t.level = 0
-	case now-t.decayFrom >= decayTime:
+	case dryRun.ByLoad && now-t.decayFrom >= decayTime:
 		t.level = max(0, t.level-1)
 		t.decayFrom = now
 	}

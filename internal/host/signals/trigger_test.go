@@ -2,9 +2,12 @@ package signals
 
 import (
 	"math"
+	"math/rand/v2"
 	"slices"
 	"testing"
 	"time"
+
+	"github.com/assignkit/assignkit/internal/testkit/tune"
 )
 
 // TestTrigger simulates one dry run of the assignor per second. In the input,
@@ -27,7 +30,9 @@ func TestTrigger(t *testing.T) {
 		{"no hold-down", 0, "mmmm", ".A.A"},
 		{"a negative hold-down", -1, "mmMM", "...."},
 		{"endless moves double the hold-down", 2 * time.Second, "mmmmmmmmmmmmmmmmmm", ".A.A...A.......A.."},
-		{"a dry run without moves resets it", 2 * time.Second, "mmmmm.mmmmmmmm", ".A.A...A.A...A"},
+		{"one dry run without moves keeps it", 2 * time.Second, "mmmmm.mmmmmmmmmm", ".A.A...A.......A"},
+		{"a hold-down without moves resets it", 2 * time.Second, "mmmm..mmmmmmmm", ".A.A...A.A...A"},
+		{"deliberate changes do not double it", 3 * time.Second, "M.MM.MM.MM.MM", "A..A..A..A..A"},
 		{"a new assignment ends the streak", time.Minute, "m|mm", ".|.A"},
 	} {
 		trigger := Trigger{HoldDown: c.holdDown}
@@ -109,5 +114,47 @@ func TestTriggerWaits(t *testing.T) {
 		if !slices.Equal(got, c.want) {
 			t.Errorf("%s: rebalances at %v, want %v", name, got, c.want)
 		}
+	}
+}
+
+// The lag is noise around a steady level, and most dry runs propose moves. With
+// the default settings, a day has room for 288 rebalances, and for 10 if each
+// doubles the hold-down. A few more are for lags that set a new record.
+func TestTriggerBacksOffUnderNoisyLag(t *testing.T) {
+	for seed := range uint64(tune.Cases(1600)) {
+		random := rand.New(rand.NewPCG(seed, 0))
+		quiet := random.Float64() / 4
+		trigger := Trigger{HoldDown: 5 * time.Minute}
+
+		requests := 0
+		for now := Time(0); now < 24*time.Hour; now += 30 * time.Second {
+			dryRun := DryRun{Moves: random.Float64() >= quiet, Lag: 100 * random.ExpFloat64()}
+			if trigger.RecordDryRun(now, dryRun) {
+				requests++
+			}
+		}
+
+		if requests > 20 {
+			t.Fatalf("seed %d: requests in a day = %d, want at most 20", seed, requests)
+		}
+	}
+}
+
+// An earlier, larger backlog must not hide the growth of a new one.
+func TestTriggerForgetsTheLagOfASettledGroup(t *testing.T) {
+	trigger := Trigger{HoldDown: 10 * time.Second}
+	var got []int
+	for s := range 150 {
+		dryRun := DryRun{Moves: true, Lag: math.Exp(float64(s) / 10)}
+		if s < 100 {
+			dryRun = DryRun{Moves: s < 5, Lag: 1e9}
+		}
+		if trigger.RecordDryRun(time.Duration(s)*time.Second, dryRun) {
+			got = append(got, s)
+		}
+	}
+
+	if want := []int{1, 101, 111, 121, 131, 141}; !slices.Equal(got, want) {
+		t.Errorf("rebalances at %v, want %v", got, want)
 	}
 }
