@@ -148,7 +148,7 @@ func (m *member) wirePlanner() {
 		Group: m.cfg.Group, Assignors: m.cfg.Assignors, AssignTimeout: m.cfg.AssignTimeout,
 		AssignorLogger: m.cfg.Logger, Signals: m.cfg.Signals, UserData: m.cfg.extension.UserData,
 		Sarama: m.conf, Topics: m.topics, Starts: m.starts, Client: m.client, Log: m.log,
-		Call: enterCode, SpecOf: specOf,
+		Call: enterCode, SpecOf: specOf, RebalanceTimeout: m.cfg.RebalanceTimeout,
 		RebalanceIn: func(generation int32) host.Rebalance {
 			return func(cause membership.Cause, reason string) { m.loop.RejoinIfStable(generation, cause, reason) }
 		},

@@ -86,6 +86,9 @@ func SignalsOf(a Assignor) []string { return collectNames[SignalUser](a, SignalU
 //
 // Further rules apply:
 //
+//   - Values of Measure may come too late for Rejoin, or for a wait that the
+//     group's timeouts have cut short. If they would move partitions, the leader
+//     then rebalances again, whatever HoldDown is, at most three times in a row.
 //   - Partitions on an unresponsive broker get their topic's average, if at
 //     least half of the topic was measured.
 //   - The leader starts no rebalance for signals while it has fewer
@@ -103,17 +106,21 @@ type Signals struct {
 	Interval time.Duration
 	// Timeout is how long an assignment waits for a measurement, if earlier
 	// values are missing or too old, or if Rejoin was called and the assignor
-	// uses one of Measure. The default is 1 s, or a sixth of the
-	// rebalance timeout if that is less; under saramawrap, also of the session
-	// timeout.
+	// uses one of Measure. The group must not lose its leader meanwhile, so the
+	// wait ends at a third of the rebalance timeout at the latest. Under
+	// saramawrap and franzbalancer, the same holds for the session timeout. The
+	// measurement still gets all of Timeout. The default is 1 s, or less if the
+	// group's timeouts are below 6 s.
 	Timeout time.Duration
 	// MaxAge is how long a measured value stays usable. The default is twice
 	// Interval, or 10 s with the default Interval for load signals.
 	MaxAge time.Duration
 	// HoldDown is the minimum time between two rebalances that signals trigger.
 	// The time doubles after each such rebalance that does not stabilize the
-	// assignment, up to 64 times HoldDown. The doubling does not apply once the
-	// highest lag of any member has grown by 50%. With load signals, dry runs must
+	// assignment, up to 64 times HoldDown. It resets once no dry run has proposed
+	// moves for HoldDown, and changes of [SignalActive] do not double it. The
+	// doubling does not apply once the highest lag of any member is 50% above
+	// that at each of those rebalances. With load signals, dry runs must
 	// propose moves for all that time, and it halves only after two minutes
 	// without such a dry run. If HoldDown is negative, neither signals nor a change
 	// of rules or a plugin trigger a rebalance, but other rebalances still use

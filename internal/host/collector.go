@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/assignkit/assignkit/internal/group/workload"
@@ -55,7 +54,7 @@ type Collector struct {
 	opts    CollectorOptions
 	custom  map[string]*customSignal
 	began   time.Time
-	asked   atomic.Bool    // a dry run has asked for the next rebalance, so the stored values are recent
+	maxWait time.Duration  // of an assignment for a measurement; see [Host.LimitWait]
 	working sync.WaitGroup // tracks the measuring goroutine and the calls of custom signal functions
 
 	// mu guards all fields below. It is never held during a request or a call
@@ -86,6 +85,12 @@ type Collector struct {
 	stable    *Result         // the assignment in effect while the group is stable; dry runs compare with it
 	lastRound *signalSnapshot // signal values to reuse in the rebalance's next round
 	trigger   signals.Trigger
+
+	// These fields correct an assignment for which values came too late; see
+	// awaitLaterLocked.
+	asked       bool // a dry run has asked for the rebalance that is under way
+	arrived     bool // late values have come, and no dry run has judged them
+	corrections int  // how many more rebalances late values may start
 }
 
 // NewCollector returns a collector, which measures from a host's
@@ -95,7 +100,7 @@ func NewCollector(ctx context.Context, opts CollectorOptions) *Collector {
 	c := &Collector{
 		ctx: ctx, opts: opts, custom: map[string]*customSignal{}, began: time.Now(), changed: make(chan struct{}),
 		store: signals.New(o.MaxAge), rates: signals.NewRates(o.Interval / 2), failing: map[string]error{},
-		trigger: signals.Trigger{HoldDown: o.HoldDown},
+		trigger: signals.Trigger{HoldDown: o.HoldDown}, maxWait: o.Timeout,
 	}
 	for _, s := range o.Measure {
 		c.custom[s.Name] = &customSignal{Signal: s, running: make(chan struct{}, 1)}
@@ -104,6 +109,14 @@ func NewCollector(ctx context.Context, opts CollectorOptions) *Collector {
 }
 
 func (c *Collector) now() signals.Time { return time.Since(c.began) }
+
+// LimitWait keeps an assignment's wait for signals to a third of the time that
+// the coordinator allows the leader. The rest is for lookups and the assignor.
+// A measurement still gets all of Signals.Timeout. Call it before the first
+// assignment, on a host that has a collector.
+func (h *Host) LimitWait(allowed time.Duration) {
+	h.opts.Collector.maxWait = min(h.opts.Collector.opts.Signals.Timeout, allowed/3)
+}
 
 // Lead lets assignments start measuring. Call it when the member learns that it
 // leads, before [Host.Assign].
@@ -144,7 +157,7 @@ func (c *Collector) Assigned(p *Result) {
 	c.stable, c.lastRound = nil, nil
 	c.assignedAt = time.Now() // for SettledTopics
 	c.trigger.Reassigned()    // earlier dry runs no longer count toward a rebalance
-	c.asked.Store(false)
+	c.asked = false
 
 	switch {
 	case p == nil:
@@ -154,6 +167,10 @@ func (c *Collector) Assigned(p *Result) {
 		c.lastRound = p.snapshot
 	default:
 		c.stable = p
+		// Dry runs follow measurements, and that of the late values has ended.
+		if c.arrived && c.measuring == nil {
+			c.wakeLocked()
+		}
 	}
 }
 
@@ -258,7 +275,7 @@ func (c *Collector) measure(leading context.Context, cluster *lazyCluster) {
 	for _, name := range slices.Concat(scope.OfPartitions, scope.OfMembers) {
 		if custom := c.custom[name]; custom != nil {
 			measuring.Go(func() {
-				err := c.measureCustom(ctx, custom, &scope)
+				err := c.measureCustom(ctx, custom, &scope, number)
 				c.report(ctx, name, err)
 			})
 		} else if !workload.IsSignal(name) {

@@ -16,12 +16,19 @@ type customSignal struct {
 	// calls never overlap. It is a channel, so that a wait for it can time out.
 	running chan struct{}
 	overdue atomic.Bool // the latest call has timed out
+
+	// These are numbers of measurements, which the collector's lock guards.
+	measured int // the latest in which the function has returned values
+	awaited  int // that for which an assignment has waited in vain, or 0
 }
 
 var errStillRunning = errors.New("the signal's function has not returned from its previous call")
 
-// measureCustom calls the application's function, and stores its values.
-func (c *Collector) measureCustom(ctx context.Context, signal *customSignal, scope *signals.Scope) (err error) {
+// measureCustom calls the application's function for the measurement with the
+// given number, and stores its values.
+func (c *Collector) measureCustom(
+	ctx context.Context, signal *customSignal, scope *signals.Scope, number int,
+) (err error) {
 	// A call that has ignored its timeout may never return. Waiting for it
 	// would make every measurement take the whole timeout.
 	if signal.overdue.Load() && len(signal.running) > 0 {
@@ -65,6 +72,12 @@ func (c *Collector) measureCustom(ctx context.Context, signal *customSignal, sco
 	}
 
 	c.update(func() {
+		signal.measured = number
+		if signal.awaited > 0 && number >= signal.awaited {
+			signal.awaited = 0
+			c.arrived = true
+		}
+
 		if signal.Members != nil {
 			err = c.store.PutMembers(c.now(), signal.Name, byMember)
 		} else {

@@ -24,7 +24,7 @@ func TestReturnsAsItTimesOut(t *testing.T) {
 	c.setScopeLocked(scope)
 	custom := c.custom["mood"]
 	custom.overdue.Store(true)
-	if err := c.measureCustom(t.Context(), custom, &scope); err != nil || calls != 1 {
+	if err := c.measureCustom(t.Context(), custom, &scope, 1); err != nil || calls != 1 {
 		t.Errorf("it was called %d times: %v", calls, err)
 	}
 	c.working.Wait()

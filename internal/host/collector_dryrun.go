@@ -37,9 +37,9 @@ func (c *Collector) dryRun(
 	ctx context.Context, try func(context.Context, *round.Round) *round.Decision, rebalance Rebalance,
 ) {
 	c.mu.Lock()
-	stable := c.stable
+	stable, late := c.stable, c.arrived
 	// A rebalance has begun since the measurement, or signals may start none.
-	if stable == nil || c.opts.Signals.HoldDown < 0 {
+	if stable == nil || c.opts.Signals.HoldDown < 0 && !late {
 		c.mu.Unlock()
 		return
 	}
@@ -74,12 +74,22 @@ func (c *Collector) dryRun(
 		Slowed:     slices.ContainsFunc(group.Members, hasSlowedDown),
 	}
 
-	// The result is obsolete if a rebalance began while the assignor ran.
 	c.mu.Lock()
-	due := c.stable == stable && c.trigger.RecordDryRun(c.now(), dryRun)
+	due := false
+	switch {
+	case c.stable != stable: // a rebalance began while the assignor ran
+	case late: // these values should have decided the assignment, so no hold-down applies
+		due = dryRun.Moves
+		c.arrived = false
+		c.corrections--
+	case c.trigger.RecordDryRun(c.now(), dryRun):
+		due = true
+		c.corrections = 0 // a correction would break the hold-down
+	}
+	c.asked = c.asked || due
 	c.mu.Unlock()
+
 	if due {
-		c.asked.Store(true) // the rebalance need not measure the application's signals again
 		rebalance(membership.SignalsChanged,
 			fmt.Sprintf("by %s, %d partitions are to move", strings.Join(stable.uses, ", "), moved))
 	}

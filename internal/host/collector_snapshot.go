@@ -30,6 +30,7 @@ type MissingSignal struct {
 
 var (
 	errUnmeasured = errors.New("nobody measures it; add it to the option Signals.Measure")
+	errOutdated   = errors.New("no new values came in time for Rejoin; the earlier values apply until they do")
 	errNoUptime   = errors.New(
 		"members do not report their uptime; they run an older version, or assignors that do not use it")
 )
@@ -64,10 +65,10 @@ func (c *Collector) addSignals(ctx context.Context, r *Result, reassign bool) []
 	unmeasured := c.setSignals(&scope, r.uses)
 
 	// An application asks for a rebalance when its outside data has changed, so
-	// earlier values of its signals would undo the request. That does not hold
-	// if the collector asked, which it does just after a measurement.
+	// earlier values of its signals would undo the request. The collector's own
+	// request looks the same, and may hide one of the application.
 	isCustom := func(name string) bool { return c.custom[name] != nil }
-	refresh := reassign && slices.ContainsFunc(r.uses, isCustom) && !c.asked.Load()
+	refresh := reassign && slices.ContainsFunc(r.uses, isCustom)
 	number, wait := c.request(ctx, scope, r, refresh)
 	if wait {
 		c.await(ctx, number, refresh)
@@ -84,6 +85,23 @@ func (c *Collector) addSignals(ctx context.Context, r *Result, reassign bool) []
 		missing = append(missing, MissingSignal{
 			Signal: m.Signal, Topics: m.Topics, Partly: m.Partly, Members: m.Members, Err: c.failing[m.Signal],
 		})
+	}
+
+	// A rebalance's first round uses all values that have come so far.
+	if c.stable == nil && c.lastRound == nil {
+		c.arrived = false
+	}
+
+	// Values that Rejoin has asked for must still decide. So must those for which
+	// Signals.Timeout would have waited, but the group could not.
+	shortened := c.maxWait < c.opts.Signals.Timeout && len(r.missing) > 0
+	if wait && (refresh || shortened) {
+		for _, name := range c.awaitLaterLocked(r.uses, number) {
+			reported := slices.ContainsFunc(missing, func(m MissingSignal) bool { return m.Signal == name })
+			if refresh && !c.asked && !reported {
+				missing = append(missing, MissingSignal{Signal: name, Err: errOutdated})
+			}
+		}
 	}
 	c.mu.Unlock()
 
@@ -104,6 +122,27 @@ func (c *Collector) addSignals(ctx context.Context, r *Result, reassign bool) []
 		missing[i].Generation = g.Generation
 	}
 	return missing
+}
+
+// maxCorrections is how many rebalances in a row late values may start. Each of
+// them measures anew, as it may hide another Rejoin. Without a limit, a slow and
+// noisy source would keep the group rebalancing.
+const maxCorrections = 3
+
+// awaitLaterLocked returns the custom signals among names that have no values
+// from the given measurement. When their values come, a dry run corrects the
+// assignment.
+func (c *Collector) awaitLaterLocked(names []string, number int) (late []string) {
+	if !c.asked && c.lastRound == nil {
+		c.corrections = maxCorrections
+	}
+	for _, name := range names {
+		if signal := c.custom[name]; signal != nil && signal.measured < number && c.corrections > 0 {
+			signal.awaited = number
+			late = append(late, name)
+		}
+	}
+	return late
 }
 
 // request sets the signals, topics and members that future measurements cover,
@@ -154,11 +193,11 @@ func (c *Collector) request(ctx context.Context, scope signals.Scope, r *Result,
 }
 
 // await waits until the measurement with the given number has ended, or
-// Signals.Timeout expires, as the whole group is waiting for the assignment.
+// c.maxWait has passed, as the whole group is waiting for the assignment.
 // Unless refresh is true, it returns as soon as the store has every value.
 // After a timeout, the assignor runs without the missing values.
 func (c *Collector) await(ctx context.Context, number int, refresh bool) {
-	ctx, cancel := context.WithTimeout(ctx, c.opts.Signals.Timeout)
+	ctx, cancel := context.WithTimeout(ctx, c.maxWait)
 	defer cancel()
 	for {
 		c.mu.Lock()
@@ -170,6 +209,8 @@ func (c *Collector) await(ctx context.Context, number int, refresh bool) {
 
 		select {
 		case <-changed:
+		case <-c.ctx.Done(): // a closed member begins no measurement
+			return
 		case <-ctx.Done():
 			return
 		}

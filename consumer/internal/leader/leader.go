@@ -39,13 +39,14 @@ const checkTimeout = time.Second
 
 // Options configure a [Planner].
 type Options struct {
-	Group          string
-	Assignors      []strategy.Assignor
-	AssignTimeout  time.Duration
-	AssignorLogger *slog.Logger     // the logger for fallback assignors that have none of their own
-	HandOver       *handover.Timing // nil if hand-over is off
-	Signals        strategy.Signals
-	UserData       []byte // for an assignor without its own
+	Group            string
+	Assignors        []strategy.Assignor
+	AssignTimeout    time.Duration
+	AssignorLogger   *slog.Logger // the logger for fallback assignors that have none of their own
+	RebalanceTimeout time.Duration
+	HandOver         *handover.Timing // nil if hand-over is off
+	Signals          strategy.Signals
+	UserData         []byte // for an assignor without its own
 
 	Sarama *sarama.Config
 	Topics *topics.Watcher
@@ -123,6 +124,7 @@ func New(ctx context.Context, opts Options) *Planner {
 			RunsForeign: true,
 			Log:         log, Limit: opts.failures.Allow, Call: opts.Call, OnFailure: opts.AssignorFailed,
 		})}
+		h.LimitWait(opts.RebalanceTimeout) // heartbeats keep the session alive meanwhile
 		p.watchPolicy(h)
 		p.hosts = append(p.hosts, h)
 		p.byName[h.Name()] = h
