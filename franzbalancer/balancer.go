@@ -19,11 +19,17 @@
 // With the hook, every member tries edited rules on the group, and keeps its
 // old rules if the edit fails or would leave partitions unread. A follower sends
 // a DescribeGroups request for that.
+//
+// If the policy can be edited or uses signals, a static leader that restarts
+// causes one rebalance, in order to lead again. That needs Kafka 3.2. With older
+// brokers, edits and signals wait for the next rebalance.
 package franzbalancer
 
 import (
 	"fmt"
 	"log/slog"
+	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -87,7 +93,7 @@ type Report struct {
 // assignor named "sticky", because Kafka's user data format for that name
 // cannot carry them.
 func New(a strategy.Assignor, o Options) (kgo.GroupBalancer, error) {
-	if err := signals.Complete(&o.Signals, "franzbalancer", defaultRebalanceTimeout); err != nil {
+	if err := signals.Complete(&o.Signals, "franzbalancer", defaultSessionTimeout); err != nil {
 		return nil, err
 	}
 	adapter, err := host.NewAdapter(a, host.AdapterOptions{
@@ -97,16 +103,21 @@ func New(a strategy.Assignor, o Options) (kgo.GroupBalancer, error) {
 	if err != nil {
 		return nil, fmt.Errorf("franzbalancer: %w", err)
 	}
+	adapter.LimitWait(defaultSessionTimeout)
 	adapter.Start()
-	return &balancer{host: adapter, onReport: o.OnReport}, nil
+	return &balancer{host: adapter, onReport: o.OnReport, dryRuns: o.Signals.HoldDown >= 0}, nil
 }
 
-// defaultRebalanceTimeout is franz-go's. The client's own is not known in New.
-const defaultRebalanceTimeout = time.Minute
+// defaultSessionTimeout is franz-go's. Only the hook learns the client's own.
+const defaultSessionTimeout = 45 * time.Second
 
 type balancer struct {
 	host     *host.Adapter
 	onReport func(Report)
+	dryRuns  bool // edits and signals may start a rebalance
+
+	skipped   atomic.Bool // the member leads the latest join, but has not run the assignor
+	leadAgain func()      // starts a rebalance, but only once; nil without the hook
 }
 
 func (b *balancer) ProtocolName() string { return b.host.Name() }
@@ -116,6 +127,7 @@ func (b *balancer) IsCooperative() bool { return b.host.Cooperative() }
 // JoinGroupMetadata encodes the subscription without a rack, because franz-go
 // adds the rack itself.
 func (b *balancer) JoinGroupMetadata(topics []string, owned map[string][]int32, generation int32) []byte {
+	b.skipped.Store(false)
 	b.host.SetGeneration(generation) // ParseSyncAssignment does not get the generation
 	s := protocol.Subscription{
 		Version: protocol.Newest, Topics: topics, UserData: b.host.JoinData(host.Joining{Topics: topics}),
@@ -140,6 +152,13 @@ func (b *balancer) ParseSyncAssignment(data []byte) (map[string][]int32, error) 
 		}
 	}
 	b.host.OnAssignment(strategy.NoGeneration, topics, a.UserData)
+
+	// Kafka tells a restarted static leader to keep the old assignment
+	// (KIP-814). Without one of its own to compare with, the leader would start
+	// no rebalance for an edit or a signal.
+	if b.skipped.Load() && b.leadAgain != nil && b.dryRuns && (b.host.Policy() != nil || len(b.host.Signals(nil)) > 0) {
+		b.leadAgain()
+	}
 	return topics, nil
 }
 
@@ -155,5 +174,11 @@ func (b *balancer) OnNewClient(cl *kgo.Client) {
 	if c.Group != "" {
 		c.Describe = describer{client: cl, group: c.Group, assignor: b.host.Name()}.describe
 	}
+	b.leadAgain = sync.OnceFunc(cl.ForceRebalance)
+
+	// franz-go sends no heartbeats between JoinGroup and SyncGroup.
+	session, _ := cl.OptValue(kgo.SessionTimeout).(time.Duration)
+	rebalance, _ := cl.OptValue(kgo.RebalanceTimeout).(time.Duration)
+	b.host.LimitWait(min(session, rebalance))
 	b.host.Attach(c)
 }

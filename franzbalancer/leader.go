@@ -17,6 +17,7 @@ import (
 func (b *balancer) MemberBalancer(
 	members []kmsg.JoinGroupResponseMember,
 ) (kgo.GroupMemberBalancer, map[string]struct{}, error) {
+	b.skipped.Store(true) // until franz-go calls Balance
 	list := make([]protocol.JoinMember, len(members))
 	for i, m := range members {
 		list[i] = joinMember(m.MemberID, m.InstanceID, m.ProtocolMetadata)
@@ -56,6 +57,7 @@ type round struct {
 }
 
 func (r round) Balance(cb *kgo.ConsumerBalancer, counts map[string]int32) kgo.IntoSyncAssignment {
+	r.skipped.Store(false)
 	info := cb.Info()
 	group := r.join.Group(info.Group, info.Generation, info.LeaderID, r.topics(cb, counts))
 	result, err := r.host.Assign(context.Background(), host.Request{Join: r.join, Group: group})
