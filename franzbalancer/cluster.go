@@ -129,17 +129,18 @@ func (c cluster) ListOffsets(
 	return found, failed, nil
 }
 
-// Start ignores a start's relative part, which franz-go does not expose.
+// Start knows only fixed offsets and times, and the ends of a log. franz-go has
+// no accessor for the distance of a relative start or a [kgo.LookbackOffset].
 func (c cluster) Start(strategy.TopicPartition) (at int64, isTimestamp bool) {
 	start, _ := c.client.OptValue(kgo.ConsumeStartOffset).(kgo.Offset)
 	at = start.EpochOffset().Offset
-	if at >= 0 {
-		return at, start == start.AfterMilli(at)
+	if at >= 0 && start == start.AfterMilli(at) {
+		return at, true
 	}
-	if at == host.Oldest {
-		return host.Oldest, true
+	if at < host.Oldest || start != start.Relative(0) {
+		return host.UnknownStart, false
 	}
-	return host.Newest, true
+	return at, at < 0 // franz-go names the ends of a log as ListOffsets does
 }
 
 func (cluster) Close() {}

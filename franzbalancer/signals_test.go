@@ -79,6 +79,35 @@ func TestLagCountsFromTheCommitOrTheStart(t *testing.T) {
 	}
 }
 
+// No partition has a commit. The topic payments is empty, so its lag is 0
+// wherever the member starts.
+func TestLagIsMissingIfTheStartIsUnknown(t *testing.T) {
+	for name, start := range map[string]kgo.Offset{
+		"lookback":       kgo.LookbackOffset(time.Hour),
+		"before the end": kgo.NewOffset().AtEnd().Relative(-2),
+		"only commits":   kgo.NewOffset().AtCommitted(),
+	} {
+		embeddedtest.RunVirtual(t, name, func(t *testing.T) {
+			f := newFleet(t)
+			for p := range int32(8) {
+				embeddedtest.Produce(t, f.cluster, "orders", p, 5)
+			}
+			groups := make(chan *strategy.Group, 1)
+			options := franzbalancer.Options{OnReport: func(r franzbalancer.Report) { groups <- r.Group }}
+
+			f.startVirtual(strategy.WithSignals(firstMember, strategy.SignalLag), options, kgo.ConsumeStartOffset(start))
+
+			topics := (<-groups).Topics
+			if got := topics[0].Signals[strategy.SignalLag]; got != nil {
+				t.Errorf("the lag of orders = %v, want none", got)
+			}
+			if got := topics[1].Signals[strategy.SignalLag]; !slices.Equal(got, []float64{0, 0, 0, 0}) {
+				t.Errorf("the lag of payments = %v, want [0 0 0 0]", got)
+			}
+		})
+	}
+}
+
 // TestMain would find a goroutine that goes on measuring.
 func TestWithoutTheHookOnlyOwnSignalsArrive(t *testing.T) {
 	log := &hooked{}

@@ -26,6 +26,10 @@ const (
 	Oldest int64 = -2
 )
 
+// UnknownStart is the offset by which [Cluster.Start] says that it cannot tell
+// where the member would start.
+const UnknownStart int64 = -1
+
 // ErrMoved means that a broker does not lead a partition.
 var ErrMoved = errors.New("no broker leads them")
 
@@ -43,7 +47,7 @@ type Cluster interface {
 	// negative if no record is that recent. A failure may be [ErrMoved].
 	ListOffsets(_ context.Context, node int32, timestamps Offsets) (Offsets, Failures, error)
 	// Start returns where this member would start without a committed offset:
-	// at a timestamp, or else at the offset.
+	// at a timestamp, or else at the offset, which may be [UnknownStart].
 	Start(strategy.TopicPartition) (at int64, isTimestamp bool)
 	Close()
 }
@@ -243,6 +247,7 @@ func (s *offsetSurvey) storeLags(ctx context.Context, node int32, ends Offsets) 
 	// would start to read.
 	next := Offsets{}
 	queries := Offsets{}
+	unknown := map[strategy.TopicPartition]bool{}
 	for part, end := range ends {
 		if s.refused[part] != nil {
 			continue
@@ -252,6 +257,9 @@ func (s *offsetSurvey) storeLags(ctx context.Context, node int32, ends Offsets) 
 			continue
 		}
 		switch at, isTimestamp := s.cluster.Start(part); {
+		case !isTimestamp && at == UnknownStart:
+			unknown[part] = true
+			queries[part] = Oldest
 		case !isTimestamp:
 			next[part] = at
 		case at == Newest:
@@ -262,6 +270,9 @@ func (s *offsetSurvey) storeLags(ctx context.Context, node int32, ends Offsets) 
 	}
 
 	for p, start := range s.listOffsets(ctx, node, queries) {
+		if unknown[p] && start < ends[p] { // only an empty log has the same lag from any start
+			continue
+		}
 		next[p] = start
 		if start < 0 { // no record is at or after the start timestamp
 			next[p] = ends[p]
