@@ -249,7 +249,7 @@ func (m *Machine) handleCommitError(f *inFlightRequest, code wire.Code) {
 		case f.generation != m.generation:
 			// The member has entered a new generation since, in which the
 			// commit is retried.
-		case m.state == Leaving && !m.completing && m.tryOtherGeneration(f):
+		case (m.state == Leaving || m.keptThroughRound()) && !m.completing && m.tryOtherGeneration(f):
 			// The previous rebalance was interrupted, and the commit is retried
 			// in its generation. A JoinGroup may be in flight.
 		case m.inRound():

@@ -99,8 +99,8 @@ func (m *Machine) handleLeavingSync(f *inFlightRequest, code wire.Code) bool {
 	return code == wire.IllegalGeneration || code.Kind() == wire.Transient
 }
 
-// tryOtherGeneration handles ILLEGAL_GENERATION during shutdown, and reports
-// whether there is another generation to try.
+// tryOtherGeneration handles ILLEGAL_GENERATION during shutdown or after a failed
+// sync, and reports whether there is another generation to try.
 func (m *Machine) tryOtherGeneration(f *inFlightRequest) bool {
 	if m.completing { // the rebalance was aborted; the group may be back in the previous generation
 		m.completing = false

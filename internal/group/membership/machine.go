@@ -14,7 +14,8 @@ import (
 //
 // A JoinGroup response sets round, seen, protocol and leader. The assignment
 // then copies round to generation, and completing is true in between. So
-// generation is behind round during a sync, and after one that failed.
+// generation is behind round during a sync, and after one that failed, until
+// the coordinator refuses a commit for that reason.
 type Machine struct {
 	member
 

@@ -71,7 +71,7 @@ func (m *Machine) offers() ([]wire.Offer, error) {
 // sync failed, and still owns its partitions there. Other clients' leaders take
 // the partitions of a member that names an older generation than the others.
 func (m *Machine) keptThroughRound() bool {
-	return m.cfg.cooperative() && m.generation != strategy.NoGeneration && m.round > m.generation && !m.missed
+	return m.cfg.cooperative() && m.generation != strategy.NoGeneration && m.round > m.applied.generation && !m.missed
 }
 
 // attributes returns the member's labels, capacity and draining flag.

@@ -184,3 +184,43 @@ func TestAssignmentResetsBackoff(t *testing.T) {
 		t.Errorf("backoff = %v, want at most %v", got, most)
 	}
 }
+
+// After a missed rebalance, the partitions may have other owners, whose offsets
+// a commit in the new generation would overwrite.
+func TestCommitAfterFailedSyncUsesItsGenerationUnlessOneWasMissed(t *testing.T) {
+	tests := map[string]struct{ round, wantGeneration int32 }{
+		"next generation":    {round: 2, wantGeneration: 2},
+		"skipped generation": {round: 3, wantGeneration: 1},
+	}
+	for name, test := range tests {
+		t.Run(name, func(t *testing.T) {
+			r := newStableRig(t, Config{})
+			r.rejoin()
+			r.reply(asFollower(test.round))
+			r.reply(wire.SyncReply{Code: wire.RebalanceInProgress}) // the member joins again
+			r.commit(1, 0, 1)
+
+			r.reply(commitReply(wire.IllegalGeneration))
+
+			if _, generation, _ := r.m.Identity(); generation != test.wantGeneration {
+				t.Errorf("Identity() has generation %d, want %d", generation, test.wantGeneration)
+			}
+		})
+	}
+}
+
+// Another client's leader may read the generation from the user data, which the
+// assignor made before the failed sync.
+func TestClaimKeepsTheFailedRoundAfterACommitInIt(t *testing.T) {
+	r := newStableRig(t, Config{})
+	r.rejoin()
+	r.reply(asFollower(2))
+	r.reply(wire.SyncReply{Code: wire.RebalanceInProgress})
+	r.commit(1, 0, 1)
+
+	r.reply(commitReply(wire.IllegalGeneration))
+
+	if !r.m.keptThroughRound() {
+		t.Error("keptThroughRound() = false, want true")
+	}
+}
