@@ -94,8 +94,9 @@ func TestLagIsMissingIfTheStartIsUnknown(t *testing.T) {
 			}
 			groups := make(chan *strategy.Group, 1)
 			options := franzbalancer.Options{OnReport: func(r franzbalancer.Report) { groups <- r.Group }}
+			byLag := strategy.WithSignals(firstMember, strategy.SignalLag)
 
-			f.startVirtual(strategy.WithSignals(firstMember, strategy.SignalLag), options, kgo.ConsumeStartOffset(start))
+			f.startVirtual(byLag, options, kgo.ConsumeStartOffset(start))
 
 			topics := (<-groups).Topics
 			if got := topics[0].Signals[strategy.SignalLag]; got != nil {
