@@ -7,8 +7,10 @@ import (
 	"time"
 
 	"github.com/IBM/sarama"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
+	"github.com/assignkit/assignkit/internal/testkit/faultnet"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -33,25 +35,29 @@ func withSignal(timeout time.Duration, measure func(context.Context) float64) se
 	return s
 }
 
-func TestCloseEndsTheWaitForASignal(t *testing.T) {
+// The member is closed during its join, and then leads. It begins no measurement
+// any more, and must not wait for one.
+func TestClosedLeaderWaitsForNoSignal(t *testing.T) {
 	r := newRig(t, 1, 0)
-	called := r.newGate()
-	s := withSignal(time.Hour, func(ctx context.Context) float64 {
-		called.reach()
-		<-ctx.Done()
-		return 0
+	joining := r.newGate()
+	s := through(withSignal(time.Hour, func(context.Context) float64 { return 0 }), func(x *faultnet.Exchange) {
+		if join, ok := x.Request.(*kmsg.JoinGroupRequest); ok && join.MemberID != "" {
+			joining.pass()
+		}
 	})
 	a := r.start("a", adjusted(s, func(c *sarama.Config) {
 		c.Consumer.Group.Session.Timeout = 5 * time.Minute
 		c.Consumer.Group.Rebalance.Timeout = 5 * time.Minute
 	}))
-	<-called.reached
+	<-joining.reached
 
 	var closed atomic.Bool
 	go func() {
 		_ = a.group.Close()
 		closed.Store(true)
 	}()
+	embeddedtest.Eventually(r, "Close begins", func() bool { return a.rejoin() != nil })
+	joining.open()
 
 	embeddedtest.Eventually(r, "Close returns", closed.Load)
 }
