@@ -86,3 +86,18 @@ func TestLateValuesDecideAfterRejoin(t *testing.T) {
 		r.await(assignment{"a": before["b"], "b": before["a"]}, a, b)
 	})
 }
+
+// The leader sends no heartbeats while it waits, so the coordinator would remove
+// it before each assignment.
+func TestGroupFormsIfASignalOutlastsTheSession(t *testing.T) {
+	inBothWays(t, 1, func(r *rig) {
+		s := withSignal(time.Hour, func(ctx context.Context) float64 {
+			<-ctx.Done()
+			return 0
+		})
+
+		a := r.start("a", adjusted(s, func(c *sarama.Config) { c.Consumer.Group.Session.Timeout = 3 * time.Second }))
+
+		r.settle(a)
+	})
+}
