@@ -99,7 +99,10 @@ var startComparisons = map[string]comparison{
 	"a quiet partition without a commit": {
 		config: fromNewest,
 		play: func(r *rig, h *handler) {
-			r.produce(1, 5)
+			for range 5 { // young records would make it look added
+				old := &sarama.ProducerMessage{Topic: r.name, Partition: 1, Timestamp: time.Now().Add(-2 * time.Hour)}
+				embeddedtest.Send(r, r.addrs, r.config(), old)
+			}
 			r.commitEarlier(10)
 			h.quiet = true
 			h.consume = func(_ session, c claim) error {

@@ -83,6 +83,8 @@ func (o *Options) newAssignors(b brokers) (*assignors, error) {
 			return nil, fmt.Errorf("saramawrap: %w", err)
 		}
 
+		adapter.LimitWait(leaderTime(config))
+
 		// The next adapter shares this one's signal collector.
 		options.Beside = adapter
 		s := &balance.Strategy{
