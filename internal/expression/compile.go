@@ -95,6 +95,10 @@ type Options struct {
 	// unknown value. The ?? operator and comparisons with nil then treat the
 	// field as nil. Missing is optional.
 	Missing func(env, variable any, field string) bool
+	// Measured, if not nil, reports whether a field or map entry is a float64
+	// without a neutral value. The field is "" for a computed key. If such a
+	// value is absent and has no default, reading it fails with [ErrUnmeasured].
+	Measured func(holder reflect.Type, field string) bool
 
 	// Checks holds functions that run before a variable or one of its fields is
 	// read, by path. An error ends the evaluation. For a field of a list's element,

@@ -21,7 +21,7 @@ type Error struct {
 	Hint     string // suggested fix, or ""
 	Source   string // the offending source line, or "" if the error concerns no single line
 	Mark     int    // 0-based index of the offending character in Source
-	Err      error  // the context's error, ErrBudget or nil
+	Err      error  // the context's error, ErrBudget, ErrUnmeasured or nil
 }
 
 // Error returns a one-line message, followed by the source line and a caret.

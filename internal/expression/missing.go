@@ -1,6 +1,9 @@
 package expression
 
 import (
+	"cmp"
+	"errors"
+	"fmt"
 	"reflect"
 	"slices"
 
@@ -9,9 +12,14 @@ import (
 )
 
 const (
-	lookupName = "·lookup"
-	emptyName  = "·empty"
+	lookupName   = "·lookup"
+	emptyName    = "·empty"
+	measuredName = "·measured"
 )
+
+// ErrUnmeasured is wrapped by the error of an evaluation that reads an absent
+// value; see [Options.Measured].
+var ErrUnmeasured = errors.New("is not measured; give it a default with ?? if the rule can do without it")
 
 // missing is a visitor that makes absent values evaluate to nil on the left of
 // ?? and in comparisons with nil. Everywhere else, an absent value is "" or 0.
@@ -229,6 +237,33 @@ func (o Options) lookup(x ...any) (any, error) {
 		return nil, nil //nolint:nilnil // nil represents an absent value
 	}
 	return runtime.Fetch(x[0], key), nil
+}
+
+// requireMeasured makes the reads of [Options.Measured] fail for an absent value.
+// It must follow the walk of [missing], which finds the reads with a default.
+func (o Options) requireMeasured(g *guard) visitFunc {
+	return func(slot *ast.Node) {
+		node, ok := (*slot).(*ast.MemberNode)
+		read, isBare := g.bare[*slot]
+		if !ok || !isBare || o.Measured == nil || read != "" && g.guarded[read] {
+			return
+		}
+
+		field, _ := node.Property.(*ast.StringNode)
+		if o.Measured(node.Node.Type(), cmp.Or(field, &ast.StringNode{}).Value) {
+			*slot = call(measuredName, node, node.Node, node.Property, &ast.IdentifierNode{Value: "$env"})
+			(*slot).SetNature(*node.Nature())
+		}
+	}
+}
+
+// measured is like [Options.lookup], but fails for an absent value.
+func (o Options) measured(x ...any) (any, error) {
+	value, err := o.lookup(x...)
+	if value == nil {
+		return nil, fmt.Errorf("%v %w", x[1], ErrUnmeasured)
+	}
+	return value, err
 }
 
 func is[T ast.Node](n ast.Node) bool {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"math"
+	"reflect"
 
 	"github.com/assignkit/assignkit/internal/balance/weighted"
 	"github.com/assignkit/assignkit/internal/expression"
@@ -139,14 +140,15 @@ func compile(config Config, positions places, written map[string]expression.Writ
 		env          any
 		want         expression.Kind
 		program      **expression.Program
+		measured     func(reflect.Type, string) bool // set for the constraints
 	}{
-		{"eligible", config.Eligible, &onPair{}, expression.Bool, &assignor.eligible},
-		{"weight", config.Weight, &onPartition{}, expression.Number, &assignor.weight},
-		{"capacity", config.Capacity, &onMember{}, expression.Number, &assignor.capacity},
-		{"prefer", config.Prefer, &onPair{}, expression.Number, &assignor.prefer},
-		{"together", config.Together, &onPartition{}, expression.Key, &assignor.together},
-		{"limit", config.Limit, &onMember{}, expression.Number, &assignor.limit},
-		{"allow_unread", config.AllowUnread, &onPartition{}, expression.Bool, &assignor.allowUnread},
+		{"eligible", config.Eligible, &onPair{}, expression.Bool, &assignor.eligible, isSignal},
+		{"weight", config.Weight, &onPartition{}, expression.Number, &assignor.weight, nil},
+		{"capacity", config.Capacity, &onMember{}, expression.Number, &assignor.capacity, nil},
+		{"prefer", config.Prefer, &onPair{}, expression.Number, &assignor.prefer, nil},
+		{"together", config.Together, &onPartition{}, expression.Key, &assignor.together, isSignal},
+		{"limit", config.Limit, &onMember{}, expression.Number, &assignor.limit, isSignal},
+		{"allow_unread", config.AllowUnread, &onPartition{}, expression.Bool, &assignor.allowUnread, nil},
 	} {
 		if rule.source == "" {
 			continue
@@ -160,6 +162,7 @@ func compile(config Config, positions places, written map[string]expression.Writ
 			Elsewhere: []string{"member", "partition", "group"},
 			FromText:  `number(member.labels, "name", 1)`,
 			Missing:   missing,
+			Measured:  rule.measured,
 			Inner:     "member",
 			Outer:     "partition",
 			Written:   written[rule.name],

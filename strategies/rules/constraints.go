@@ -2,12 +2,14 @@ package rules
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"math"
 	"slices"
 
 	"github.com/assignkit/assignkit/internal/balance/weighted"
 	"github.com/assignkit/assignkit/internal/call"
+	"github.com/assignkit/assignkit/internal/expression"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -38,18 +40,13 @@ func (a *Assignor) constraints(
 		return strategy.Constraints{}, err
 	}
 
-	if bulk := call.From(ctx).Eligibility; bulk != nil && bulk.Of == called && len(evaluation.pinned) == 0 {
+	if bulk := call.From(ctx).Eligibility; bulk != nil && bulk.Of == called {
 		bulk.Known = true
 		bulk.Rows = problem.Eligible
 	}
 
 	constraints := strategy.Constraints(problem.Constraints())
-	switch {
-	case len(evaluation.pinned) > 0:
-		constraints.Eligible = func(m, i int) bool {
-			return problem.Allows(m, i) && (!evaluation.pinned[int32(i)] || table.Keeper(i) == m)
-		}
-	case a.eligible != nil && constraints.Eligible == nil:
+	if a.eligible != nil && constraints.Eligible == nil {
 		// A rule that excludes nobody in this group still counts as stated.
 		constraints.Eligible = func(int, int) bool { return true }
 	}
@@ -65,8 +62,13 @@ func (f *File) Constraints(ctx context.Context, t *strategy.Table) (strategy.Con
 
 // constraintFailed returns the error of a constraint's rule. In a lenient run,
 // it logs the error and returns nil.
+//
+// Every run but the dry run of an edit is lenient with a missing signal. One new
+// member may lack it, and a fallback would then drop the other rules for the
+// whole group.
 func (r *run) constraintFailed(err error) error {
-	if !r.lenient || r.ctx.Err() != nil {
+	lenient := r.lenient || errors.Is(err, expression.ErrUnmeasured) && call.From(r.ctx).Judged == nil
+	if !lenient || r.ctx.Err() != nil {
 		return err
 	}
 	r.reports.once("constraint", "evaluating a constraint failed; allowing no new owner where it fails",
@@ -130,6 +132,7 @@ func (r *run) units(problem *weighted.Problem) error {
 
 	problem.Together = slices.Repeat([]int32{weighted.None}, r.table.Len())
 	unitOf := map[string]int32{}
+	pinned := map[int]bool{} // the partitions for which the rule failed
 	for topic := range r.table.Group.Topics {
 		err := r.eachClass(r.together, topic, func(class []int32) error {
 			class = slices.DeleteFunc(class, func(i int32) bool { return !r.isAssignable(i) })
@@ -141,7 +144,7 @@ func (r *run) units(problem *weighted.Problem) error {
 			if err != nil {
 				// In a lenient run, these partitions stay with their owners.
 				for _, i := range class {
-					r.pinned[i] = true
+					pinned[int(i)] = true
 				}
 				return r.constraintFailed(r.partitionError(err))
 			}
@@ -159,6 +162,12 @@ func (r *run) units(problem *weighted.Problem) error {
 		if err != nil {
 			return err
 		}
+	}
+
+	if len(pinned) > 0 {
+		problem.Constrain(weighted.Constraints{Eligible: func(m, i int) bool {
+			return problem.Allows(m, i) && (!pinned[i] || r.table.Keeper(i) == m)
+		}})
 	}
 	return nil
 }

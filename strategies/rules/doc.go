@@ -5,8 +5,8 @@
 //
 // # Missing values
 //
-// A missing label reads as "" and a missing signal as 0, unless the expression
-// tests for nil:
+// A missing label reads as "", and outside the constraints a missing signal
+// reads as 0, unless the expression tests for nil:
 //
 //	Expression                       Label is missing   Label is ""
 //	member.labels.tier == ""         true               true
@@ -80,6 +80,16 @@
 // weighs 1. Mixing measured and guessed weights would overload the owners of
 // the guessed partitions. Only partition.lag falls back to the group's weights,
 // if it has any.
+//
+// # Missing signals in constraints
+//
+// The rules eligible, together and limit never read a missing signal as 0. If
+// one of them reads such a signal without a default or a test for nil, it has
+// failed for that member or partition, and allows nothing new there; see "Errors
+// during evaluation". The assignment does not fail, and the other rules still
+// apply. This holds for partition.lag, partition.rate and the entries of
+// partition.signals and member.signals. A read that &&, || or ?: skips does not
+// count.
 //
 // # Options
 //

@@ -1,6 +1,7 @@
 package rules
 
 import (
+	"reflect"
 	"slices"
 	"strings"
 
@@ -141,6 +142,14 @@ var (
 	_ strategy.SignalUser = (*Assignor)(nil)
 	_ strategy.SignalUser = (*File)(nil)
 )
+
+// isSignal reports whether a field or map entry is a signal that a constraint
+// must not guess. partition.active and the uptimes are left out: they are
+// defined for a partition or member that reports nothing.
+func isSignal(holder reflect.Type, field string) bool {
+	return holder == reflect.TypeFor[map[string]float64]() ||
+		holder == reflect.TypeFor[*partitionVariables]() && (field == "lag" || field == "rate")
+}
 
 // missing reports whether a field of an expression variable is unknown, and
 // therefore holds only a default value. Such a field evaluates to nil on the

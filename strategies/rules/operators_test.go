@@ -27,7 +27,7 @@ func operatorGroup(bare bool) *strategy.Group {
 // trueWhenMissing lists expressions about missing values. They must be true
 // whether or not the member has other labels and signals.
 var trueWhenMissing = []string{
-	`member.labels.x == ""`, `member.labels.x != "gold"`, `member.signals.x == 0`, `member.signals.x + 1 == 1`,
+	`member.labels.x == ""`, `member.labels.x != "gold"`,
 	`member.labels.x == nil`, `nil == member.labels.x`, `!(member.labels.x != nil)`, `member.signals.x == nil`,
 	`partition.signals.x == nil`, `partition.signals.depth != nil`,
 	`(member.labels.x ?? "d") == "d"`, `(member.labels["x"] ?? "d") == "d"`, `(member.signals.x ?? 3) == 3`,
@@ -38,7 +38,7 @@ var trueWhenMissing = []string{
 	`string(member.signals.x ?? 3.5) == "3.5"`, `(trim(member.labels.x) ?? "") == ""`,
 	`((partition.number == 0 ? member.labels.x : "a") ?? "d") == "d"`,
 	`((partition.number > 0 ? lower(member.labels.x) : nil) ?? "d") == "d"`,
-	`member.labels?.x == ""`, `member.labels?.x == nil`, `member.labels?.x != "gold"`, `member.signals?.x < 1`,
+	`member.labels?.x == ""`, `member.labels?.x == nil`, `member.labels?.x != "gold"`,
 	`(member?.labels?.x ?? "d") == "d"`, `(member.labels?.["x"] ?? "d") == "d"`, `lower(member.labels?.x) == ""`,
 	`let v = member.labels.x; v == nil && v == "" && (v ?? "d") == "d"`,
 	`let v = member.signals.x; let w = v; (w ?? 3) == 3`, `let l = member.labels; l.x == nil && l?.x == ""`,
@@ -94,9 +94,9 @@ var trueWhenPresent = []string{
 
 // failing maps expressions to the error that they cause in Assign.
 var failing = map[string]string{
-	`partition.lag / 0 < 100`:                      "division by zero",
+	`partition.weight / 0 < 100`:                   "division by zero",
 	`0 / partition.number != 1`:                    "division by zero",
-	`min(1 / member.signals.x, 5) == 5`:            "division by zero",
+	`min(1 / member.signals.idle, 5) == 5`:         "division by zero",
 	`any([1], # / 0.0 > 1)`:                        "division by zero",
 	`1 % partition.number == 0`:                    "division by zero",
 	`0 ^ -1 > 1`:                                   "no finite result",

@@ -24,7 +24,6 @@ type run struct {
 	ctx       context.Context
 
 	lenient    bool             // a constraint that fails is no error; see Assignor.Constraints
-	pinned     map[int32]bool   // the partitions for which the rule together failed
 	candidates func() [][]int32 // each partition's eligible members; call it after eligibility
 	balance    strategy.Balance // the values of the rules weight and capacity, unscaled
 
@@ -45,7 +44,7 @@ type run struct {
 // newRun starts a run. The caller must close its evaluator.
 func newRun(ctx context.Context, a *Assignor, table *strategy.Table) *run {
 	evaluator := expression.NewEvaluator(ctx, cmp.Or(a.config.Budget, defaultBudget))
-	r := &run{Assignor: a, table: table, evaluator: evaluator, ctx: ctx, pinned: map[int32]bool{}}
+	r := &run{Assignor: a, table: table, evaluator: evaluator, ctx: ctx}
 	evaluator.OnMisread = r.misread
 
 	r.group.set(table.Group, false, a.programs()...)
