@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"math"
 	"reflect"
+	"strings"
 
 	"github.com/assignkit/assignkit/internal/balance/weighted"
 	"github.com/assignkit/assignkit/internal/expression"
@@ -173,6 +174,16 @@ func compile(config Config, positions places, written map[string]expression.Writ
 			continue
 		}
 		*rule.program = program
+
+		for _, key := range program.Entries("group.members_with") {
+			if !strings.Contains(key, "=") {
+				errs = append(errs, &expression.Error{
+					Position: positions.of(rule.name),
+					Problem:  fmt.Sprintf("group.members_with[%q] is always empty", key),
+					Hint:     fmt.Sprintf("add the label's value, as in group.members_with[%q]", key+"=VALUE"),
+				})
+			}
+		}
 	}
 
 	if len(errs) > 0 {

@@ -83,3 +83,22 @@ func TestBalanceHoldsTheValuesOfTheRules(t *testing.T) {
 		}
 	}
 }
+
+func TestMembersWithNeedsAValue(t *testing.T) {
+	const advice = `eligible: group.members_with["zone"] is always empty; ` +
+		`add the label's value, as in group.members_with["zone=VALUE"]`
+	for source, want := range map[string]string{
+		`len(group.members_with["zone"]) == 0`:                      advice,
+		`len(group.members_with.zone ?? []) == 0`:                   advice,
+		`"zone" not in group.members_with`:                          advice,
+		`len(group.members_with["zone=a.b"]) == 0`:                  "",
+		`len(group.members_with["zone="]) == 0`:                     "",
+		`len(group.members_with["zone=" + member.labels.zone]) > 0`: "",
+	} {
+		_, err := rules.New(rules.Config{Name: "p", Eligible: source})
+
+		if (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
+			t.Errorf("New(%s) = %v, want %q", source, err, want)
+		}
+	}
+}

@@ -60,6 +60,7 @@
 //     make one set of all partitions, write true, 0, 1, a text or group.name.
 //   - matches "\borders\b", in which each \b is a backspace.
 //   - n in [3-5], which means n in [-2].
+//   - group.members_with["zone"], which is always empty. A key is "name=value".
 //   - n ^ 1, which is a power, unless it is part of a numeric rule and n is not
 //     the partition's number.
 //
