@@ -247,7 +247,7 @@ func (f *FallbackAssignor) try(ctx context.Context, group *Group, table *Table, 
 		// Asking for the constraints takes time, so do it only if something
 		// follows that must keep them.
 		if position == 0 && next != noAssignor {
-			stated = f.constraintsAfter(ctx, table, cause)
+			stated = f.constraintsAfter(ctx, table, cause, time.Since(started))
 			result.within = stated
 			if errors.As(err, &partial) {
 				result.within = partial.narrow(table, stated, Constraints{})

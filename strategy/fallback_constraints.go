@@ -31,16 +31,21 @@ func (c fallbackConstrainer) Constraints(ctx context.Context, t *Table) (Constra
 	return c.fallback.forCall(ctx).constraints(ctx, t), nil
 }
 
-// constraintsAfter returns the constraints once First has failed.
-func (f *FallbackAssignor) constraintsAfter(ctx context.Context, table *Table, cause Cause) Constraints {
-	// An assignor that has timed out must not get a second full timeout. With
-	// an expired deadline, askConstraints allows only leastConstraintsTime.
-	if _, ok := ctx.Deadline(); !ok && cause == CauseDeadline {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, 0)
-		defer cancel()
+// constraintsAfter returns the constraints once First has failed. Without a
+// deadline, asking gets what First has left of its timeout, because a second
+// timeout could outlast the leader's session. The cause alone does not tell: a
+// plugin reports its own timeout as an error.
+func (f *FallbackAssignor) constraintsAfter(
+	ctx context.Context, table *Table, cause Cause, took time.Duration,
+) Constraints {
+	rest := *f
+	if _, ok := ctx.Deadline(); !ok {
+		rest.Timeout = max(f.timeout(ctx, 1)-took, leastConstraintsTime)
+		if cause == CauseDeadline { // a host may report an earlier timeout at once
+			rest.Timeout = leastConstraintsTime
+		}
 	}
-	return f.constraints(ctx, table)
+	return rest.constraints(ctx, table)
 }
 
 // constraints returns the constraints that [FallbackAssignor.ConstrainedBy]

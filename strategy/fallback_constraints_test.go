@@ -113,6 +113,12 @@ func (r *constraintsRecorder) Constraints(ctx context.Context, _ *Table) (Constr
 
 func TestFallbackLimitsTheTimeForConstraintsAfterAFailure(t *testing.T) {
 	const timeout = time.Minute
+	failAfter := func(wait time.Duration) assignFunc {
+		return func(ctx context.Context, g *Group) (Assignment, error) {
+			time.Sleep(wait)
+			return failAssign(ctx, g)
+		}
+	}
 	cases := map[string]struct {
 		assign   assignFunc
 		deadline time.Duration // 0 for none
@@ -120,6 +126,8 @@ func TestFallbackLimitsTheTimeForConstraintsAfterAFailure(t *testing.T) {
 	}{
 		"after an error":                    {assign: failAssign, want: timeout},
 		"no second timeout":                 {assign: waitAssign, want: time.Second},
+		"after a slow error":                {assign: failAfter(timeout / 4), want: timeout * 3 / 4},
+		"after a plugin's own timeout":      {assign: failAfter(timeout - time.Millisecond), want: time.Second},
 		"a distant deadline":                {assign: failAssign, deadline: time.Hour, want: timeout},
 		"half is left for the fallback":     {assign: failAssign, deadline: 10 * time.Second, want: 5 * time.Second},
 		"a second beyond a passed deadline": {assign: waitAssign, deadline: 10 * time.Second, want: time.Second},
