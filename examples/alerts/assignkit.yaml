@@ -166,8 +166,9 @@ groups:
 
   - name: assignkit-plugins
     rules:
+      # After a refused reload, the old version still decides.
       - alert: PluginFails
-        expr: sum by (plugin, cause) (increase(assignkit_plugin_failures_total[15m])) > 2
+        expr: sum by (plugin, cause) (increase(assignkit_plugin_failures_total{cause!="refused"}[15m])) > 2
         annotations:
           summary: "The plugin {{ $labels.plugin }} fails, so a fallback assignor decides."
           runbook_url: docs/troubleshooting.md#the-policy-is-not-in-effect

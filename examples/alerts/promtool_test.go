@@ -203,6 +203,11 @@ func TestKilledMemberAlertsAndStaysSo(t *testing.T) {
 	evaluate(t, h, 300, `count(ALERTS{alertname="GroupDown"})`, map[string]float64{"{}": 1})
 }
 
+func TestRefusedReloadsRaiseOneAlert(t *testing.T) {
+	h := history{`assignkit_plugin_failures_total{plugin="p",cause="refused"}`: "0+1x5"}
+	expectAlerts(t, h, 5, "PluginRefused")
+}
+
 func TestExpiringSessionsAlert(t *testing.T) {
 	h := history{}.member("a", 0, 200)
 	count := func(minute int) int { return max(minute-70, 0) / 2 }

@@ -230,6 +230,13 @@ func TestFailedUpgradeKeepsTheOldVersion(t *testing.T) {
 				if c.want != nil && !errors.Is(err, c.want) || !strings.Contains(err.Error(), c.words) {
 					t.Errorf("Reload = %v, want %v with %q", err, c.want, c.words)
 				}
+				want := plugin.Causes{Refused: 1}
+				if ctx.Err() != nil { // a reload that was cut short has refused nothing
+					want = plugin.Causes{}
+				}
+				if got := assignor.Stats().Causes; got != want {
+					t.Errorf("Causes = %+v, want %+v", got, want)
+				}
 
 				if err := ask(assignor); err != nil || assignor.Stats().Version != "1" || assignor.Stats().Starts != 1 {
 					t.Errorf("Assign = %v with %+v, want nil from the first process of version 1",

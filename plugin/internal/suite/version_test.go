@@ -27,6 +27,9 @@ func TestReloadRefusesAnUnlockedReplacement(t *testing.T) {
 	if got, _, err := assignor.PolicyVersion(); got != first || !errors.Is(err, plugin.ErrChanged) {
 		t.Errorf("the version is %s with %v, want %s with ErrChanged", got, err, first)
 	}
+	if got := assignor.Stats(); got.Failures != 1 || got.Causes.Refused != 1 || got.LastFailure == "" {
+		t.Errorf("Stats() = %+v, want one refusal", got)
+	}
 	if err := ask(assignor); err != nil {
 		t.Errorf("Assign of the old version = %v, want nil", err)
 	}

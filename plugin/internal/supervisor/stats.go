@@ -24,6 +24,13 @@ type Stats struct {
 	AssignTime      time.Duration
 }
 
+// noteFailure counts a failure, but not its cause.
+func (s *Stats) noteFailure(err error, at time.Time) {
+	s.Failures++
+	s.LastFailure = err.Error()
+	s.LastFailureTime = at
+}
+
 // Causes counts failures by cause. plugin.Causes describes the fields.
 type Causes struct{ Refused, Start, Crash, Unresponsive, Answer, Other int64 }
 

@@ -377,9 +377,7 @@ func (s *Supervisor) recordFailure(img *image, err error, delay *backoff) {
 	delay.failed(now)
 	img.cause = err
 
-	s.stats.Failures++
-	s.stats.LastFailure = err.Error()
-	s.stats.LastFailureTime = now
+	s.stats.noteFailure(err, now)
 	s.stats.Causes.count(err)
 	s.restartLater(img)
 }

@@ -49,11 +49,17 @@ func (i *image) version() string {
 	return i.entry.PolicyVersion()
 }
 
-// RecordReload records the result of a reload, for [Assignor.PolicyVersion].
+// RecordReload records the result of a reload, for [Assignor.PolicyVersion]. A
+// failure counts as a refusal whatever its cause, as no call has failed.
 func (s *Supervisor) RecordReload(err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.refused = err
+
+	if err != nil && s.closed.Err() == nil {
+		s.stats.noteFailure(err, time.Now())
+		s.stats.Causes.Refused++
+	}
 }
 
 // Keep keeps a version running across upgrades until release is called. That
