@@ -32,6 +32,12 @@ func (o *options) execute(cmd *cobra.Command) error {
 	if err := o.checkProtocol(cmd.Flags().Changed); err != nil {
 		return err
 	}
+	// The consumer would take these zeros for its defaults.
+	for _, name := range []string{"capacity", "session-timeout", "heartbeat", "hand-over-after", "prepare-timeout"} {
+		if flag := cmd.Flags().Lookup(name); flag.Changed && flag.Value.String() == flag.DefValue {
+			return cmdutil.Usage("--%s %s: must be positive; leave the flag out for the default", name, flag.Value)
+		}
+	}
 	o.closeTimeoutGiven = cmd.Flags().Changed("close-timeout")
 	o.commitGiven = cmd.Flags().Changed("commit")
 	if err := o.check(); err != nil {

@@ -114,7 +114,7 @@ func newCommand(opts *options) *cobra.Command {
 				}
 				opts.group = args[0]
 			}
-			if err := opts.check(cmd.Flags().Changed("last")); err != nil {
+			if err := opts.check(cmd.Flags().Changed); err != nil {
 				return err
 			}
 			return run(cmd.Context(), opts)
@@ -156,7 +156,7 @@ func (o *options) usesCluster() bool {
 }
 
 // check validates the flags, and the files that they name.
-func (o *options) check(lastGiven bool) error {
+func (o *options) check(given func(flag string) bool) error {
 	switch {
 	case o.group == "":
 		return cmdutil.Usage("the group name is missing; give it as an argument or with --group")
@@ -164,7 +164,7 @@ func (o *options) check(lastGiven bool) error {
 		return cmdutil.Usage("--group %q is not valid UTF-8", o.group)
 	case !o.usesCluster() && len(o.logs)+len(o.traces) == 0:
 		return cmdutil.Usage("no source to read from; give --brokers, --profile, --broker-log or --trace")
-	case lastGiven && o.last < 1:
+	case given("last") && o.last < 1:
 		return cmdutil.Usage("--last %d: must be a positive number of generations, such as 5", o.last)
 	case o.anonymise && (o.save == "" || o.html != ""):
 		return cmdutil.Usage("--anonymise applies only to --save; for anonymised tables or HTML, run replay on the " +
@@ -175,7 +175,7 @@ func (o *options) check(lastGiven bool) error {
 		return cmdutil.Usage("--log-zone has no effect without --broker-log")
 	case o.partitions > 0 && !o.usesCluster():
 		return cmdutil.Usage("--partitions has no effect without --brokers or --profile")
-	case o.partitions < 0:
+	case given("partitions") && o.partitions < 1:
 		return cmdutil.Usage("--partitions %d: must be a positive number, such as 50", o.partitions)
 	}
 
