@@ -343,7 +343,9 @@ func (d *derivation) applyConstraints() {
 	d.Together = []int32{int32(d.number)}
 	for _, u := range problem.Units() {
 		if slices.Contains(u.Partitions, int32(d.number)) {
-			d.Together = u.Partitions
+			// A limit may have left a part of the unit unassigned.
+			isLeftOut := func(i int32) bool { return d.holder >= 0 && d.owner[i] < 0 }
+			d.Together = slices.DeleteFunc(u.Partitions, isLeftOut)
 		}
 	}
 

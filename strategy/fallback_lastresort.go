@@ -79,7 +79,7 @@ func (r constrainedLastResort) Assign(ctx context.Context, g *Group) (Assignment
 		return Assignment{}, err
 	}
 
-	var options weighted.Options
+	options := weighted.Options{Trim: true}
 	if !r.balances {
 		options.MaxMoves = -1 // allow only forced moves
 	}

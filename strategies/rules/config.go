@@ -312,6 +312,7 @@ func (c *Config) options(ctx context.Context) weighted.Options {
 		Noise:     thousandths(c.Hysteresis),
 		MaxMoves:  int32(max(c.MaxMoves, -1)),
 		PerTopic:  c.PerTopic,
+		Trim:      true,
 	}
 
 	// Rules that promise sticky's result have no tolerance by default.

@@ -53,7 +53,8 @@ import (
 // If a partition or a together set fits no member's limit, the assignor first
 // moves others to make room. It never leaves those unassigned for it. If the
 // search for room gives up, the assignment reports that it stopped at
-// "repacking".
+// "repacking". If a together set still does not fit, its partitions with the
+// fewest eligible members stay unassigned, so that others can take the rest.
 //
 // Assign fails if a numeric rule returns a value that is not a number, is
 // infinite, or is out of range. The error names the member and partition.

@@ -43,7 +43,7 @@ func (a Assignor) solveWithin(
 	problem := &weighted.Problem{Problem: *input}
 	problem.Constrain(weighted.Constraints(constraints))
 	result, err := weighted.Solve(ctx, problem, weighted.Options{
-		PerTopic: a.PerTopic, Even: options, Budget: a.Budget,
+		PerTopic: a.PerTopic, Even: options, Budget: a.Budget, Trim: true,
 	})
 	if err != nil {
 		return answer, nil, err

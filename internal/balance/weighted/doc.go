@@ -22,7 +22,8 @@
 //
 //   - A member gets only partitions that it is eligible for, up to its limit.
 //   - Partitions with the same Together key go to one member. If no member is
-//     eligible for all of them, [Result.Split] reports the key.
+//     eligible for all of them, [Result.Split] reports the key. With
+//     [Options.Trim], some of them may stay unassigned so that the rest fit.
 //   - A draining member (capacity 0) gets only items that fit nowhere else.
 //   - [Result.Unassigned] explains every partition without an owner. No such
 //     item fits along with the assigned ones, however they are arranged, unless

@@ -116,6 +116,9 @@ type Options struct {
 	PerTopic bool
 	// NoRepack skips repacking, for a caller that calls [Repack] itself.
 	NoRepack bool
+	// Trim assigns a part of an item that fits nowhere as a whole; see
+	// [solveTrimmed]. The result then treats the rest as ineligible.
+	Trim bool
 }
 
 // These are the defaults for Options. DefaultBudget is in steps, and the other

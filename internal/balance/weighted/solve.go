@@ -13,6 +13,9 @@ func Solve(ctx context.Context, problem *Problem, options Options) (Result, erro
 	if err := problem.validate(); err != nil {
 		return Result{}, err
 	}
+	if options.Trim {
+		return solveTrimmed(ctx, problem, options)
+	}
 	problem = problem.withoutZeroWeights()
 
 	// Only the exact solvers implement these two options, so local search
