@@ -6,11 +6,13 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/assignkit/assignkit/internal/call"
 	"github.com/assignkit/assignkit/strategy"
 )
 
 const (
-	// liveLimit is the default of consumer.Config.AssignTimeout.
+	// liveLimit is the default of consumer.Config.AssignTimeout, and the longest
+	// that any host allows by default.
 	liveLimit = 10 * time.Second
 	// noticeable is the time from which a call gets a note.
 	noticeable = liveLimit / 10
@@ -53,8 +55,8 @@ func (c *checker) assignAsLive(group testGroup) (result, bool) {
 	return got, true
 }
 
-var liveAdvice = fmt.Sprintf("by default a live group allows %v, or half that for a plugin, "+
-	"and then a fallback assigns", liveLimit)
+var liveAdvice = fmt.Sprintf("by default saramawrap, franzbalancer and plugins allow %v and the consumer %v, "+
+	"and then a fallback assigns", call.DefaultTimeout, liveLimit)
 
 // judgeTime keeps a note on the slowest call, if that is noticeable.
 func (c *checker) judgeTime(group testGroup, took time.Duration) {

@@ -521,11 +521,11 @@ var mistakes = []mistake{{
 }, {
 	name: "takes 6 s for a scale-out",
 	make: either(always(working(inScaleOut(6*time.Second))(true)), always(assignorFunc(good))),
-	rule: "scale", note: true, says: "450 members and 3000 partitions: Assign takes 6s", fix: "allows 10s",
+	rule: "scale", note: true, says: "450 members and 3000 partitions: Assign takes 6s", fix: "allow 5s",
 }, {
 	name: "misses the live limit in a scale-out",
 	make: either(always(working(inScaleOut(time.Minute))(false)), always(assignorFunc(good))),
-	rule: "scale", note: true, says: "has not finished after 10s", fix: "allows 10s",
+	rule: "scale", note: true, says: "has not finished after 10s", fix: "allow 5s",
 }, {
 	name: "ignores the context in a scale-out", options: patient, make: working(inScaleOut(30 * time.Second)),
 	rule: "scale", says: "still runs 10s after its context has ended", fix: fixSlowAssign,

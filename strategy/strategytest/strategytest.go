@@ -42,8 +42,8 @@ type Options struct {
 	// default is five seconds. It includes any wait for an overlapping call.
 	// The first timeout ends the checks. Whatever the Patience, Assign must
 	// return within 10 seconds after its context has ended. The large scale-out
-	// is cancelled after 10 seconds, as in a live group, which gives only a
-	// note.
+	// is cancelled after 10 seconds, as in the consumer, which gives only a
+	// note. By default, saramawrap and franzbalancer allow only 5 seconds.
 	Patience time.Duration
 	// Like is a group with the topics, labels and racks that the policy is
 	// written for. The checks also run on it, and on variations in which

@@ -29,7 +29,7 @@ const (
 type StuckError struct{ wait guard.Wait }
 
 func (e *StuckError) Error() string {
-	return fmt.Sprintf("%s did not return within %v; a live group waits 10s by default. "+
+	return fmt.Sprintf("%s did not return within %v; by default, saramawrap waits 5s and the consumer 10s. "+
 		"If it is only slow, raise --timeout", describe(e.wait), e.wait.Duration)
 }
 
