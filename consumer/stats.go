@@ -36,6 +36,9 @@ type Stats struct {
 	// Unread lists the member's other partitions, sorted. They wait for a callback, as
 	// for an OnAssign that is slow or is retried, or for their committed offsets.
 	Unread []strategy.TopicPartition
+	// FailingSignals lists the signals whose latest measurement has failed, fully
+	// or partly, sorted. Only the leader measures.
+	FailingSignals []string
 }
 
 // PolicyStats says which version of a rules file or plugin a member has. The
@@ -130,6 +133,7 @@ func (c *Consumer) Stats() Stats {
 	stats.TrialFailed = status.FailedTrial
 	stats.Load = current.load.stats()
 	stats.Policy = (*PolicyStats)(current.planner.Policy())
+	stats.FailingSignals = current.planner.FailingSignals()
 
 	failures := current.retriedFailures()
 	read := map[strategy.TopicPartition]bool{}

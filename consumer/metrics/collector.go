@@ -133,6 +133,7 @@ func (m *Collector) show(out chan<- prometheus.Metric, s *consumer.Stats, states
 	m.mu.Unlock()
 	m.gauges.collect(out, s, states, moved, now)
 	m.events.group.CollectPolicy(out, (*edit.Status)(s.Policy))
+	m.events.group.CollectFailing(out, s.FailingSignals)
 	m.load.collect(out, s.Load)
 }
 

@@ -163,6 +163,7 @@ func TestLint(t *testing.T) {
 	m.Stats.Partitions[0].Oldest = time.Unix(1, 0)
 	m.Stats.Load = &consumer.LoadStats{MembersNeeded: 1, Partitions: make([]consumer.PartitionLoad, 1)}
 	m.Stats.Policy = &consumer.PolicyStats{Version: "1"}
+	m.Stats.FailingSignals = []string{"lag"}
 	m.Stats.Revision = "a"
 	m.Observe(allowingUnread("audit"))
 	problems, err := testutil.GatherAndLint(reg)

@@ -158,6 +158,13 @@ groups:
         annotations:
           summary: "The assignor of {{ $labels.group }} has failed on {{ $labels.instance }}, so a fallback has decided."
           runbook_url: docs/troubleshooting.md#the-policy-is-not-in-effect
+      # Only the leader measures, and another member may lead at any time.
+      - alert: SignalFails
+        expr: max by (group, signal) (max_over_time(assignkit_consumer_signal_failing[2m]))
+        for: 10m
+        annotations:
+          summary: "The leader of {{ $labels.group }} has failed to measure the signal {{ $labels.signal }} for about 10 minutes."
+          runbook_url: docs/troubleshooting.md#a-signal-fails
       - alert: AssignorReplaced
         expr: assignkit_consumer_assignor_replaced == 1
         annotations:

@@ -184,6 +184,7 @@ func TestEveryAlertFires(t *testing.T) {
 		"RecordsAreGivenUp":       {deadLetters("0+1x30"), 13},
 		"TrialFailed":             {one("trial_failed", "", "1x10"), 6},
 		"AssignorFails":           {one("assignor_failures_total", "", "1x10"), 1},
+		"SignalFails":             {one("signal_failing", `signal="closed"`, "1x15"), 11},
 		"AssignorReplaced":        {one("assignor_replaced", "", "1"), 1},
 		"PluginFails":             {history{`assignkit_plugin_failures_total{plugin="p",cause="crash"}`: "0+1x5"}, 5},
 		"PluginRefused":           {history{`assignkit_plugin_failures_total{plugin="p",cause="refused"}`: "0 1"}, 2},
@@ -208,6 +209,12 @@ func TestRefusedReloadsRaiseOneAlert(t *testing.T) {
 	expectAlerts(t, h, 5, "PluginRefused")
 }
 
+func TestFailingSignalAlertsAcrossLeaders(t *testing.T) {
+	h := history{}.add("a", "signal_failing", `signal="closed"`, "1x5 stale")
+	h.add("b", "signal_failing", `signal="closed"`, "_x7 1x5")
+	expectAlerts(t, h, 11, "SignalFails")
+}
+
 func TestExpiringSessionsAlert(t *testing.T) {
 	h := history{}.member("a", 0, 200)
 	count := func(minute int) int { return max(minute-70, 0) / 2 }
@@ -223,6 +230,7 @@ func TestHealthyGroupsAreSilent(t *testing.T) {
 		"a restart of 2 minutes":  history{}.member("a", 0, 20).member("b", 22, 200),
 		"allow_unread":            allowedUnread(),
 		"a rare dead letter":      deadLetters("0x20 1x20 2x160"),
+		"a signal's short outage": history{}.add("a", "signal_failing", `signal="lag"`, "1x5 stale"),
 		"a deleted topic":         deleted,
 		"a reader that has ended": history{}.add("a", "position", inPartition, "1+1x20 stale"),
 	} {

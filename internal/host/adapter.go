@@ -57,7 +57,7 @@ type AdapterOptions struct {
 	// Beside is another adapter of the same member, whose collector this one
 	// shares. It may be nil.
 	Beside   *Adapter
-	Observer Observer // may be nil
+	Observer Observer // may be nil; it needs Signals
 }
 
 // An Observer counts what happens on a leader. Its methods must not block.
@@ -67,6 +67,8 @@ type Observer interface {
 	AssignorFailed()
 	SignalFailed()
 	SignalMissing()
+	// WatchSignals gets the [Collector.Failing] of an adapter that is attached.
+	WatchSignals(failing func() []string)
 }
 
 // A Client gives an [Adapter] access to parts of the Kafka client that the
@@ -181,6 +183,7 @@ func (a *Adapter) Attach(c *Client) {
 	watch := a.NewWatch(a.settings.Timeout, "group", c.Group)
 	watch.Describe, watch.CheckSignals = c.Describe, a.checkSignals
 	a.watch.Store(watch)
+	a.observe(func(o Observer) { o.WatchSignals(a.opts.Collector.Failing) })
 	context.AfterFunc(c.Context, a.stop)
 	go watch.Run(c.Context)
 }

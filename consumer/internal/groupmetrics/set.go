@@ -31,7 +31,7 @@ type Set struct {
 	unassigned, replaced prometheus.Gauge
 	allowedUnread        *prometheus.GaugeVec
 
-	policy, policyRejected *prometheus.Desc
+	policy, policyRejected, signalFailing *prometheus.Desc
 }
 
 // New returns the metrics of a member, whose rebalances have these causes.
@@ -73,6 +73,8 @@ func New[Cause ~string](l Labels, causes []Cause) *Set {
 			"The leader also names the version that decided.", "version", "decided"),
 		policyRejected: l.Desc("policy_rejected",
 			"1 while the latest rules or plugin are refused or rejected, fail, or leave partitions unread."),
+		signalFailing: l.Desc("signal_failing",
+			"1 while this member, as the leader, fails to measure the signal, fully or partly.", "signal"),
 	}
 
 	for _, v := range callbackValues {
@@ -88,13 +90,14 @@ func (s *Set) all() []prometheus.Collector {
 	}
 }
 
-// Describe describes what Collect and CollectPolicy send.
+// Describe describes what Collect, CollectPolicy and CollectFailing send.
 func (s *Set) Describe(out chan<- *prometheus.Desc) {
 	for _, c := range s.all() {
 		c.Describe(out)
 	}
 	out <- s.policy
 	out <- s.policyRejected
+	out <- s.signalFailing
 }
 
 // Collect sends the metrics that events update.
@@ -109,6 +112,13 @@ func (s *Set) CollectPolicy(out chan<- prometheus.Metric, p *edit.Status) {
 	if p != nil {
 		out <- prometheus.MustNewConstMetric(s.policy, prometheus.GaugeValue, 1, Text(p.Version), Text(p.Decided))
 		out <- prometheus.MustNewConstMetric(s.policyRejected, prometheus.GaugeValue, OneIf(p.Err != nil))
+	}
+}
+
+// CollectFailing sends a gauge for each signal that fails.
+func (s *Set) CollectFailing(out chan<- prometheus.Metric, signals []string) {
+	for _, signal := range signals {
+		out <- prometheus.MustNewConstMetric(s.signalFailing, prometheus.GaugeValue, 1, Text(signal))
 	}
 }
 

@@ -139,6 +139,9 @@ func (p *Planner) Lead() { p.collector.Lead() }
 // SettledTopics is [host.Collector.SettledTopics].
 func (p *Planner) SettledTopics() []strategy.Topic { return p.collector.SettledTopics() }
 
+// FailingSignals is [host.Collector.Failing].
+func (p *Planner) FailingSignals() []string { return p.collector.Failing() }
+
 // Joining notifies the planner that a rebalance has begun.
 func (p *Planner) Joining() {
 	p.current.Load().Joining()

@@ -46,6 +46,7 @@ type slot = record.Slot
 func New(cfg Config) *Collector {
 	labels := groupmetrics.NewLabels(cfg.Group, cfg.Client)
 	m := &member{Set: groupmetrics.New(labels, membership.Causes), group: cfg.Group}
+	m.failing = func() []string { return nil }
 	return &Collector{slot: record.NewSlot(m), member: m}
 }
 
@@ -63,8 +64,10 @@ func (c *Collector) Collect(out chan<- prometheus.Metric) {
 	m := c.member
 	m.mu.Lock()
 	var policy *edit.Status
+	var failing []string
 	if m.isOpenLocked() {
 		policy = m.policy()
+		failing = m.failing()
 	} else { // nothing else would end an alert for the last assignment
 		m.Assigned(nil)
 		m.Replaced(false)
@@ -72,6 +75,7 @@ func (c *Collector) Collect(out chan<- prometheus.Metric) {
 	m.mu.Unlock()
 
 	m.CollectPolicy(out, policy)
+	m.CollectFailing(out, failing)
 	m.Collect(out)
 }
 
@@ -80,9 +84,16 @@ type member struct {
 	*groupmetrics.Set
 	group string
 
-	mu     sync.Mutex
-	open   context.Context // of the group that it serves; nil before the first
-	policy func() *edit.Status
+	mu      sync.Mutex
+	open    context.Context // of the group that it serves; nil before the first
+	policy  func() *edit.Status
+	failing func() []string // returns the signals that fail
+}
+
+func (m *member) WatchSignals(failing func() []string) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.failing = failing
 }
 
 func (m *member) isOpenLocked() bool { return m.open != nil && m.open.Err() == nil }

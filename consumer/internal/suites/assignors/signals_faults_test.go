@@ -97,6 +97,9 @@ func TestLeaderAssignsWithoutAFailingSignal(t *testing.T) {
 			if missing := waitMissing(a, "mood"); !slices.Equal(missing.Topics, []string{"orders"}) {
 				t.Errorf("SignalMissing = %+v, want the topic orders", missing)
 			}
+			if got := a.Consumer.Stats().FailingSignals; !slices.Equal(got, []string{"mood"}) {
+				t.Errorf("FailingSignals = %v, want [mood]", got)
+			}
 
 			// The group still consumes and rebalances.
 			a.WaitRecords(6)
