@@ -1,25 +1,27 @@
 package rules_test
 
 import (
+	"errors"
 	"fmt"
 	"log/slog"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 
 	"pgregory.net/rapid"
 
+	"github.com/assignkit/assignkit/internal/call"
+	"github.com/assignkit/assignkit/internal/expression"
 	"github.com/assignkit/assignkit/strategies/rules"
 	"github.com/assignkit/assignkit/strategies/sticky"
 	"github.com/assignkit/assignkit/strategy"
 )
 
-var silent = slog.New(slog.DiscardHandler)
-
 // underEveryAssignor returns the assignors that apply a config's constraints.
 func underEveryAssignor(t *rapid.T, config rules.Config) map[string]strategy.Assignor {
 	config.Name = "test"
-	config.Logger = silent
+	config.Logger = quiet
 	plain := mustNewRapid(t, config)
 
 	byLoad := config
@@ -27,7 +29,7 @@ func underEveryAssignor(t *rapid.T, config rules.Config) map[string]strategy.Ass
 	failing := config
 	failing.Weight = "-1"
 	fallback := strategy.Fallback(mustNewRapid(t, failing), sticky.Assignor{})
-	fallback.Logger = silent
+	fallback.Logger = quiet
 
 	return map[string]strategy.Assignor{
 		"rules":    plain,
@@ -180,5 +182,22 @@ func TestWarningNamesAConstraintsMissingSignal(t *testing.T) {
 	const want = "closed is not measured; give it a default with ??"
 	if err != nil || !strings.Contains(log.String(), want) {
 		t.Errorf("Assign() = %v, and logs %q, want %q", err, log.String(), want)
+	}
+}
+
+// An edit must not pass its dry run only because the owners keep their partitions.
+func TestEditFailsWithoutAConstraintsSignal(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "r.yaml")
+	writer(t, path)("name: r\neligible: partition.signals.closed == 0\n")
+	file, err := rules.Open(path, quiet)
+	if err != nil {
+		t.Fatalf("Open() = %v, want no error", err)
+	}
+	judging := call.With(t.Context(), func(c *call.Call) { c.Judged = file.HostTraits().Policy })
+
+	_, err = file.Assign(judging, measured(strategy.Topic{Name: "t"}))
+
+	if !errors.Is(err, expression.ErrUnmeasured) {
+		t.Errorf("Assign() = %v, want ErrUnmeasured", err)
 	}
 }

@@ -313,6 +313,9 @@ func (d *Decision) withheld() (n int) {
 	return n
 }
 
+// Unread returns how many partitions get no owner, not even in a later round.
+func (d *Decision) Unread() int { return len(d.Assignment.Unassigned) - d.withheld() }
+
 // withoutExpectations returns a copy of g in which no member expects a
 // partition.
 func withoutExpectations(g *strategy.Group) *strategy.Group {

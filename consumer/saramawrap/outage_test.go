@@ -1,0 +1,89 @@
+package saramawrap_test
+
+import (
+	"context"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// withClosed adds a signal that closes the second of three partitions. Its
+// source fails while it is not up.
+func withClosed(s setup, up *atomic.Bool) setup {
+	s.Signals.Interval = 200 * time.Millisecond
+	s.Signals.Timeout = embeddedtest.Patience
+	s.Signals.Measure = []strategy.Signal{{
+		Name: "closed",
+		Partitions: func(_ context.Context, topics []strategy.Topic) (map[string][]float64, error) {
+			if !up.Load() {
+				return nil, errStore
+			}
+			return map[string][]float64{topics[0].Name: {0, 1, 0}}, nil
+		},
+	}}
+	return s
+}
+
+func TestGroupWaitsForTheSignalOfAConstraint(t *testing.T) {
+	inBothWays(t, 3, func(r *rig) {
+		var up atomic.Bool
+		p := r.newPolicy("partition.signals.closed == 0")
+		s, leader := r.measured(withClosed(p.member("gold"), &up))
+		s.Signals.HoldDown = -1 // which must not keep partitions unread
+
+		a := r.start("a", s)
+		r.await(assignment{"a": nil}, a)
+		leader.await("unassigned_partitions 3", `signal_failing{signal="closed"} 1`)
+
+		up.Store(true)
+		r.await(assignment{"a": {0, 2}}, a)
+		leader.awaitAbsence("signal_failing{")
+	})
+}
+
+func TestOwnersKeepReadingWithoutTheSignalOfAConstraint(t *testing.T) {
+	inBothWays(t, 3, func(r *rig) {
+		var up atomic.Bool
+		up.Store(true)
+		p := r.newPolicy("partition.signals.closed == 0")
+		s, leader := r.measured(withClosed(p.member("gold"), &up))
+		s.Signals.MaxAge = time.Second
+		a := r.start("a", s)
+		r.await(assignment{"a": {0, 2}}, a)
+
+		up.Store(false)
+		leader.await(`signal_failing{signal="closed"} 1`)
+		time.Sleep(s.Signals.MaxAge) // the last values expire
+		b := r.start("b", withClosed(p.member("gold"), &up))
+		r.await(assignment{"a": {0, 2}, "b": nil}, a, b)
+
+		up.Store(true)
+		embeddedtest.Eventually(r, "the members share the open partitions", func() bool {
+			claims, _ := r.assignmentOf([]*app{a, b})
+			return len(claims["a"]) == 1 && len(claims["b"]) == 1
+		})
+	})
+}
+
+func TestEditThatDropsAFailingSignalEndsItsMetric(t *testing.T) {
+	inBothWays(t, 3, func(r *rig) {
+		p := r.newPolicy("partition.signals.closed == 0")
+		s, leader := r.measured(withClosed(p.member("gold"), new(atomic.Bool)))
+		a := r.start("a", s)
+		leader.await(`signal_failing{signal="closed"} 1`)
+
+		p.write("true")
+
+		r.settle(a)
+		leader.awaitAbsence("signal_failing{")
+	})
+}
+
+func (s scraper) awaitAbsence(text string) {
+	s.Helper()
+	embeddedtest.Eventually(s, "no "+text, func() bool { return !strings.Contains(s.text(), text) })
+}
