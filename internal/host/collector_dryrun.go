@@ -39,7 +39,7 @@ func (c *Collector) dryRun(
 	c.mu.Lock()
 	stable, late := c.stable, c.arrived
 	// A rebalance has begun since the measurement, or signals may start none.
-	if stable == nil || c.opts.Signals.HoldDown < 0 && !late {
+	if stable == nil || c.opts.Signals.HoldDown < 0 && !late && stable.Unread() == 0 {
 		c.mu.Unlock()
 		return
 	}
@@ -82,6 +82,10 @@ func (c *Collector) dryRun(
 		due = dryRun.Moves
 		c.arrived = false
 		c.corrections--
+	case signals.Worse(stable.missing, missing) && decision.Unread() < stable.Unread():
+		// Partitions have no owner because these values were missing. They must
+		// not stay unread for a hold-down, which may last for hours, or for ever.
+		due = true
 	case c.trigger.RecordDryRun(c.now(), dryRun):
 		due = true
 		c.corrections = 0 // a correction would break the hold-down

@@ -229,10 +229,6 @@ func (r *Result) Lead(rebalance Rebalance) *edit.Lead {
 	}
 	lead.Confirm = func() { c.Assigned(new(confirmed)) }
 	lead.Signals = func(ctx context.Context, try func(context.Context, *round.Round) *round.Decision) {
-		if c.endsOutage(ctx, try) {
-			rebalance(membership.SignalsChanged, "a missing signal is measured again")
-			return
-		}
 		c.dryRun(ctx, try, rebalance)
 	}
 	return lead
