@@ -2,7 +2,7 @@
 # Checks that only read the source.
 
 lint_version=2.16.0
-ruff_version=0.17.8
+ruff_version=0.17.9
 mypy_version=2.5.0
 
 formatted() {
