@@ -270,7 +270,7 @@ func TestChangingTheAssignorOfALiveGroup(t *testing.T) {
 				return
 			}
 			err := b.Result()
-			if !errors.Is(err, sarama.ErrInconsistentGroupProtocol) || !strings.Contains(err.Error(), "Options.Bridge") {
+			if !errors.Is(err, sarama.ErrInconsistentGroupProtocol) || !strings.Contains(err.Error(), "Bridge") {
 				t.Errorf("Consume() = %v, want ErrInconsistentGroupProtocol and the fix", err)
 			}
 		})

@@ -231,7 +231,7 @@ func TestAddedPartitionStartsAtItsBeginning(t *testing.T) {
 func TestIdleMemberReadsAddedPartitions(t *testing.T) {
 	inBothWays(t, 1, func(r *rig) {
 		r.commit(0, 0, "")
-		s := adjusted(with(cooperativeSticky), func(c *sarama.Config) { c.Consumer.Offsets.Initial = sarama.OffsetNewest })
+		s := adjusted(with(cooperativeSticky), withDefaults(true).adjust)
 		a := r.start("a", s)
 		r.settle(a)
 		b := r.start("b", s)

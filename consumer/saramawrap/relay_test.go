@@ -76,7 +76,8 @@ func BenchmarkBacklog(b *testing.B) {
 	topic := embedded.Topic{Name: "orders", Partitions: partitions, Records: []int{records}}
 	cluster := embeddedtest.Start(b, embedded.Options{}, topic)
 	wrapped := func(a strategy.Assignor) opener {
-		return saramawrap.Options{Assignors: []strategy.Assignor{a}, Logger: slog.New(slog.DiscardHandler)}.NewConsumerGroup
+		options := saramawrap.Options{Assignors: []strategy.Assignor{a}, Logger: slog.New(slog.DiscardHandler)}
+		return options.NewConsumerGroup
 	}
 
 	groups := 0

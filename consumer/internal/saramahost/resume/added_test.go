@@ -35,7 +35,9 @@ func (p *program) grow(age time.Duration) {
 }
 
 // run starts a session, and returns when its claims are open.
-func (p *program) run(group sarama.ConsumerGroup, h sarama.ConsumerGroupHandler, topic string, claims int) (end func()) {
+func (p *program) run(
+	group sarama.ConsumerGroup, h sarama.ConsumerGroupHandler, topic string, claims int,
+) (end func()) {
 	p.Helper()
 	ctx, cancel := context.WithCancel(p.Context())
 	returned := make(chan error, 1)
@@ -84,7 +86,9 @@ func TestPartitionThatNoMemberSawAppear(t *testing.T) {
 		"old records":             {age: 70 * time.Minute, want: 3},
 		"the group has no commit": {newGroup: true, want: 3},
 		"OnAssign sets a start":   {callbacks: skip, want: 3},
-		"Setup wants new records": {setup: func(s session) { s.ResetOffset(name, 2, sarama.OffsetNewest, "") }, want: 3},
+		"Setup wants new records": {
+			setup: func(s session) { s.ResetOffset(name, 2, sarama.OffsetNewest, "") }, want: 3,
+		},
 	} {
 		t.Run(story, func(t *testing.T) {
 			inEveryHostAndMode(t, func(p *program) {
