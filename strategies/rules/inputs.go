@@ -145,10 +145,11 @@ var (
 
 // isSignal reports whether a field or map entry is a signal that a constraint
 // must not guess. partition.active and the uptimes are left out: they are
-// defined for a partition or member that reports nothing.
+// defined for a partition or member that reports nothing. So is partition.rate,
+// which takes two measurements, and which every new leader would lack.
 func isSignal(holder reflect.Type, field string) bool {
 	return holder == reflect.TypeFor[map[string]float64]() ||
-		holder == reflect.TypeFor[*partitionVariables]() && (field == "lag" || field == "rate")
+		holder == reflect.TypeFor[*partitionVariables]() && field == "lag"
 }
 
 // missing reports whether a field of an expression variable is unknown, and

@@ -96,7 +96,7 @@ func TestPartitionWithoutAConstraintsSignalGetsNoNewOwner(t *testing.T) {
 			{Eligible: `all(["closed"], partition.signals[#] == 0)`},
 			{Eligible: `(partition.signals.other ?? partition.signals.closed) == 0`},
 			{Eligible: `partition.lag < 100`},
-			{Eligible: `let p = partition; p.rate < 100`},
+			{Eligible: `let p = partition; p.lag < 100`},
 			{Together: `partition.number + partition.signals.closed`},
 		}).Draw(t, "config")
 		g := drawOwned(t)

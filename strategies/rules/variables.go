@@ -37,7 +37,7 @@ type partitionVariables struct {
 	Weight float64  `expr:"weight" doc:"Supplied weight, such as bytes per second, or 1 if unknown."`
 
 	LeaderRack string             `expr:"leader_rack" doc:"Rack of the leader broker, or empty if unknown."`
-	Lag        float64            `expr:"lag" doc:"Records after the committed offset. Equals partition.weight if not measured."`
+	Lag        float64            `expr:"lag" doc:"Records after the committed offset. If not measured, it equals partition.weight, except in a constraint."`
 	Rate       float64            `expr:"rate" doc:"Records produced per second, or 0 if unknown."`
 	Active     bool               `expr:"active" doc:"False if the application's active signal is 0, meaning nothing to read."`
 	Signals    map[string]float64 `expr:"signals" doc:"All signals for the partition, including lag and rate."`
