@@ -119,14 +119,15 @@ type Signals struct {
 	MaxAge time.Duration
 	// HoldDown is the minimum time between two rebalances that signals trigger.
 	// The time doubles after each such rebalance that does not stabilize the
-	// assignment, up to 64 times HoldDown. It resets once no dry run has proposed
-	// moves for HoldDown, and changes of [SignalActive] do not double it. The
-	// doubling does not apply once the highest lag of any member is 50% above
-	// that at each of those rebalances. With load signals, dry runs must
-	// propose moves for all that time, and it halves only after two minutes
-	// without such a dry run. If HoldDown is negative, neither signals nor a change
-	// of rules or a plugin trigger a rebalance, but other rebalances still use
-	// them. The default is 5 min, or 3 s if an assignor uses load signals.
+	// assignment, up to 64 times HoldDown. It resets once a dry run proposes no
+	// moves, or with lag, once none has for HoldDown. Changes of [SignalActive]
+	// do not double it. The doubling does not apply once the highest lag of any
+	// member is 50% above that at each of those rebalances. With load signals,
+	// dry runs must propose moves for all that time, and it halves only after
+	// two minutes without such a dry run. If HoldDown is negative, neither
+	// signals nor a change of rules or a plugin trigger a rebalance, but other
+	// rebalances still use them. The default is 5 min, or 3 s if an assignor uses
+	// load signals.
 	HoldDown time.Duration
 }
 

@@ -26,8 +26,8 @@ const (
 // A Trigger decides when measurements justify a rebalance. It enforces a
 // minimum time between rebalances, the hold-down. The hold-down doubles after
 // each rebalance, because an assignor may propose moves in every [DryRun]. It
-// resets once dry runs have found nothing to move for HoldDown, because a single
-// such dry run may be noise.
+// resets when a dry run finds nothing to move. With lag, a single such dry run
+// may be noise, so they must find nothing for HoldDown.
 //
 // Load comes and goes over longer times. With load signals, the hold-down
 // therefore shrinks only slowly, and dry runs must propose moves for all of it.
@@ -127,11 +127,12 @@ func (t *Trigger) RecordDryRun(now Time, dryRun DryRun) bool {
 func (t *Trigger) raiseLevel(by int) { t.level = min(t.level+by, maxDoublings+1) }
 
 // lowerLevel shortens the hold-down after a dry run without moves. It resets the
-// level after HoldDown, or at once after a deliberate change, which is no noise.
-// With load signals, it undoes one level in each decayTime.
+// level after HoldDown, because lag is noisy. After a deliberate change, or a
+// request without lag, it resets the level at once. With load signals, it undoes
+// one level in each decayTime.
 func (t *Trigger) lowerLevel(now Time, dryRun DryRun) {
 	switch {
-	case !dryRun.ByLoad && (t.deliberate || now-t.decayFrom >= t.HoldDown):
+	case !dryRun.ByLoad && (t.deliberate || t.lagThen == 0 || now-t.decayFrom >= t.HoldDown):
 		t.level = 0
 	case dryRun.ByLoad && now-t.decayFrom >= decayTime:
 		t.level = max(0, t.level-1)

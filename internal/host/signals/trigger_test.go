@@ -45,7 +45,7 @@ func TestTrigger(t *testing.T) {
 				continue
 			}
 			now += time.Second
-			if trigger.RecordDryRun(now, DryRun{Moves: x != '.', Deliberate: x == 'M'}) {
+			if trigger.RecordDryRun(now, DryRun{Moves: x != '.', Deliberate: x == 'M', Lag: 1}) {
 				answers = append(answers, 'A')
 			} else {
 				answers = append(answers, '.')
@@ -156,5 +156,22 @@ func TestTriggerForgetsTheLagOfASettledGroup(t *testing.T) {
 
 	if want := []int{1, 101, 111, 121, 131, 141}; !slices.Equal(got, want) {
 		t.Errorf("rebalances at %v, want %v", got, want)
+	}
+}
+
+// The data changes every four minutes, and each rebalance satisfies it.
+func TestTriggerFollowsRealChangesWithoutLag(t *testing.T) {
+	trigger := Trigger{HoldDown: 5 * time.Minute}
+	requests, outdated := 0, false
+	for now := Time(0); now < 24*time.Hour; now += 30 * time.Second {
+		outdated = outdated || now%(4*time.Minute) == 0
+		if trigger.RecordDryRun(now, DryRun{Moves: outdated}) {
+			requests++
+			outdated = false
+		}
+	}
+
+	if requests < 100 {
+		t.Errorf("requests in a day = %d, want at least 100", requests)
 	}
 }
