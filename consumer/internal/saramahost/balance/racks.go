@@ -1,12 +1,15 @@
 package balance
 
 import (
+	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"slices"
 
 	"github.com/IBM/sarama"
 
+	"github.com/assignkit/assignkit/internal/guard"
 	"github.com/assignkit/assignkit/internal/host"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -37,9 +40,12 @@ func (s *Strategy) setRacks(topics []strategy.Topic, refresh bool) (failure erro
 			names[i] = topics[i].Name
 		}
 
-		// One partition without a leader fails the refresh, and must not keep
-		// the others from being assigned.
-		if err := client.RefreshMetadata(names...); err != nil {
+		// One partition without a leader fails the refresh, and one silent broker
+		// can hold it up. Neither must keep the group from being assigned.
+		ctx, cancel := context.WithTimeout(context.Background(), cmp.Or(s.Timeout, host.DefaultTimeout)/2)
+		defer cancel()
+		_, err := guard.Await(ctx, func() (any, error) { return nil, client.RefreshMetadata(names...) })
+		if err != nil {
 			s.Host.Logger().Warn("refreshing the racks of partitions failed; using the known ones", "error", err)
 		}
 	}

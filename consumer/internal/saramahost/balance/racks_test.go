@@ -19,6 +19,7 @@ import (
 type hungClient struct {
 	sarama.Client
 	release chan struct{}
+	cached  bool // it knows the replicas already
 }
 
 func (c hungClient) RefreshMetadata(...string) error {
@@ -29,7 +30,13 @@ func (c hungClient) RefreshMetadata(...string) error {
 func (hungClient) Config() *sarama.Config                     { return sarama.NewConfig() }
 func (hungClient) Brokers() []*sarama.Broker                  { return nil }
 func (hungClient) WritablePartitions(string) ([]int32, error) { return nil, nil }
-func (hungClient) Replicas(string, int32) ([]int32, error)    { return nil, nil }
+
+func (c hungClient) Replicas(string, int32) ([]int32, error) {
+	if c.cached {
+		return nil, nil
+	}
+	return nil, c.RefreshMetadata()
+}
 
 // The rules need the racks of members and partitions.
 func withZones(t *testing.T, client sarama.Client, logged *strings.Builder) *balance.Strategy {
@@ -58,16 +65,19 @@ func TestPlanFailsWithoutTheRacksThatItNeeds(t *testing.T) {
 	})
 }
 
-// The lookup works, but neither members nor brokers have racks.
-func TestStrategyLogsMissingInputs(t *testing.T) {
+// The refresh hangs, so the leader uses its cache. That has no racks.
+func TestStrategyLogsMissingInputs(t *testing.T) { tune.Bubble(t, logsMissingInputs) }
+
+func logsMissingInputs(t *testing.T) {
 	var logged strings.Builder
-	client := hungClient{release: make(chan struct{})}
-	close(client.release)
+	client := hungClient{release: make(chan struct{}), cached: true}
+	defer close(client.release)
 
 	mustPlan(t, withZones(t, client, &logged),
 		groupMetadata{"a": {Topics: []string{"t"}}}, map[string][]int32{"t": {0, 1}})
 
 	for _, want := range []string{
+		"racks of partitions failed; using the known ones",
 		`partitions="t-0, t-1"`,
 		"it reads members' racks and no member has one, it reads partitions' racks and none are known",
 		`inputs="[member.rack partition.racks]"`,
