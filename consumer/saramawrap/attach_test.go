@@ -471,15 +471,26 @@ func TestUsedAttachmentReportsNothing(t *testing.T) {
 	}
 }
 
-// The library closes its group only after the session has ended, which the
-// attachment cannot see.
-func TestAttachmentWaitsForNoCoordinatorWithoutBrokers(t *testing.T) {
+func TestAttachmentThatIsClosedFirstStillRevokes(t *testing.T) {
+	r := newRig(t, 1, 0)
+	a := r.start("a", attached(setup{}))
+	r.settle(a)
+
+	r.must(a.group.(*libraryGroup).after())
+	a.stop()
+
+	a.expectSteps("assign setup cleanup revoke")
+}
+
+// The session has ended before the shutdown begins.
+func TestCloseOfAnAttachmentEndsTheWaitForACoordinator(t *testing.T) {
 	r := newRig(t, 1, 0)
 	a := r.start("a", adjusted(attached(setup{}), func(c *sarama.Config) { c.Metadata.Retry.Backoff = 0 }))
 	r.settle(a)
-
 	r.cluster.Close()
-	a.waitFor("lost")
+	embeddedtest.Eventually(t, "the member waits", func() bool { return a.logs.Count("ownership failed; retrying") > 0 })
 
-	a.logs.HasLines(t, "confirming ownership failed; retrying", 0)
+	r.must(a.group.(*libraryGroup).after())
+
+	a.waitFor("lost")
 }

@@ -36,9 +36,10 @@
 // that fails too, it computes no assignment, and joins again. Under an
 // attachment, the library gets that error from Consume.
 //
-// If an assignor uses signals, a claim's channel closes as soon as the session
-// ends, without the records that Sarama has buffered. That channel has no buffer,
-// so a handler that collects batches must wait for its records.
+// If an assignor uses signals, a claim's channel holds only about twice as many
+// records as the handler takes at a time. A slow handler thus finds it closed
+// soon after the session's end. A partition that a cooperative rebalance revokes
+// still delivers Sarama's whole buffer.
 //
 // # Offsets under OffsetNewest
 //
@@ -91,7 +92,7 @@
 //   - If the coordinator is unavailable after Cleanup, the wrapper waits 15 s
 //     for a new one, and then calls OnLost. It does not wait once Consume is
 //     cancelled or Close is called. An attachment cannot see those calls after
-//     the session's end, so it waits only while some broker responds.
+//     the session's end, so call [Attachment.Close] before them.
 //
 // # Starts
 //

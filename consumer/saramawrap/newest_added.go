@@ -2,6 +2,7 @@ package saramawrap
 
 import (
 	"context"
+	"slices"
 
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer/internal/saramahost/resume"
@@ -37,12 +38,11 @@ func (s *hostedSession) findAdded(topics []string) {
 
 	// Send no request where a mark will do, or a commit is known. Partition 0
 	// is added only together with its topic.
-	s.added = map[strategy.TopicPartition]bool{}
 	var open []strategy.TopicPartition
 	for p := range callbacks.Each(partitionlist.FromMap(claims)) {
 		switch appeared := m.growth.Appeared(p, &m.evidence); {
-		case appeared && m.evidence.Resumes(p.Topic):
-			s.added[p] = false
+		case appeared && m.evidence.AutoCommit && m.evidence.Resumes(p.Topic):
+			s.added = append(s.added, p)
 		case appeared, p.Partition > 0 && !m.committedOnce[p]:
 			open = append(open, p)
 		}
@@ -58,12 +58,25 @@ func (s *hostedSession) checkAdded(ctx context.Context, parts []strategy.TopicPa
 	found, err := m.fetchTopics(ctx, parts)
 	if err != nil {
 		m.log.Warn("looking for added partitions failed; they may skip records", "error", err)
+
+		// A mark is right whether or not the partition has a commit.
+		for _, p := range parts {
+			if m.evidence.Resumes(p.Topic) && m.growth.Appeared(p, &m.evidence) {
+				s.raw.MarkOffset(p.Topic, p.Partition, 0, "")
+			}
+		}
 		return
 	}
 
+	// An attachment commits its starts in Setup. So in a new group, the commits
+	// of other members' partitions may be a moment old, and prove nothing.
+	racing := m.brokers.attached && s.raw.GenerationID() == 1
 	lowest := map[string]int32{} // each topic's lowest partition with a commit
 	for p := range found {
 		m.committedOnce[p] = true
+		if racing && !slices.Contains(s.raw.Claims()[p.Topic], p.Partition) {
+			continue
+		}
 		if other, ok := lowest[p.Topic]; !ok || p.Partition < other {
 			lowest[p.Topic] = p.Partition
 		}
@@ -75,24 +88,22 @@ func (s *hostedSession) checkAdded(ctx context.Context, parts []strategy.TopicPa
 		switch first, ok := lowest[p.Topic]; {
 		case committed:
 		case m.growth.Appeared(p, &m.evidence):
-			s.added[p] = true
+			s.added = append(s.added, p)
 		case ok && first < p.Partition:
 			unseen = append(unseen, p)
 		}
 	}
-	for _, p := range resume.Young(ctx, unseen, m.brokers.listOffsets, m.log) {
-		s.added[p] = true
-	}
+	s.added = append(s.added, resume.Young(ctx, unseen, m.brokers.listOffsets, m.log)...)
 }
 
 // startAdded makes the claims of added partitions begin at their first record,
 // unless OnAssign or Setup has chosen an offset. It follows the handler's
 // Setup.
 func (s *hostedSession) startAdded() {
-	for p, uncommitted := range s.added {
+	for _, p := range s.added {
 		switch {
 		case s.resuming.isMoved(p):
-		case s.member.evidence.Resumes(p.Topic) && (s.resuming.autoCommits() || !uncommitted):
+		case s.member.evidence.AutoCommit && s.member.evidence.Resumes(p.Topic):
 			// A mark moves only forward, so it leaves any commit as it is.
 			s.resuming.startAt(p, callbacks.Offset{})
 		default:

@@ -3,24 +3,28 @@ package saramawrap
 import (
 	"context"
 	"slices"
+	"time"
 
 	"github.com/IBM/sarama"
 
 	"github.com/assignkit/assignkit/consumer/internal/saramahost/balance"
 )
 
-// A relayedClaim closes its channel as soon as the session ends. Sarama's claim
-// first delivers its buffer, which is full in a backlog. A handler that only
-// ranges over the channel could then outlast the rebalance timeout. A lag rule
-// would answer the resulting backlog with one rebalance after another.
-type relayedClaim struct {
-	sarama.ConsumerGroupClaim
-	// messages has no buffer. Taking records back from a buffer would race with
-	// the handler, which could then mark a record after a gap.
-	messages chan *sarama.ConsumerMessage
-}
+// When a session ends, Sarama's claim first delivers its buffer, which is full
+// in a backlog. A slow handler that only ranges over the channel then outlasts
+// the rebalance timeout, and a lag rule asks for one rebalance after another.
+//
+// Records cannot be taken back from a channel, because the handler could receive
+// a later one meanwhile, and mark it. Nor can the channel do without a buffer,
+// from which handlers collect their batches. So a relay fills a channel of its
+// own only as far as the handler empties it at a time.
 
-func (c relayedClaim) Messages() <-chan *sarama.ConsumerMessage { return c.messages }
+const (
+	// relayTick is how often a relay looks at a handler that is behind.
+	relayTick = 10 * time.Millisecond
+	// leastRelayed keeps a record ready for the handler between two looks.
+	leastRelayed = 2
+)
 
 // handle runs the handler's ConsumeClaim. A relay costs time for each record,
 // so the handler gets Sarama's own claim unless an assignor uses signals.
@@ -35,20 +39,76 @@ func (all *assignors) handle(
 	// stop the relay too.
 	ctx, cancel := context.WithCancel(session.Context())
 	defer cancel()
-	relayed := relayedClaim{claim, make(chan *sarama.ConsumerMessage)}
+	return handler.ConsumeClaim(session, startRelay(ctx, claim))
+}
+
+// A relay is a claim that passes on the records of Sarama's, until ctx ends.
+type relay struct {
+	sarama.ConsumerGroupClaim
+	ctx      context.Context
+	messages chan *sarama.ConsumerMessage
+
+	// Only the relay's goroutine uses these fields.
+	limit int // of the records in messages
+	timer *time.Timer
+}
+
+func startRelay(ctx context.Context, claim sarama.ConsumerGroupClaim) *relay {
+	r := &relay{
+		ConsumerGroupClaim: claim, ctx: ctx, limit: leastRelayed, timer: time.NewTimer(relayTick),
+		messages: make(chan *sarama.ConsumerMessage, max(leastRelayed, cap(claim.Messages()))),
+	}
 	go func() {
-		defer close(relayed.messages)
+		defer close(r.messages)
 		for m := range claim.Messages() {
-			// If both cases were ready, the select would choose at random.
-			if ctx.Err() != nil {
-				return
-			}
-			select {
-			case relayed.messages <- m:
-			case <-ctx.Done():
+			if !r.pass(m) {
 				return
 			}
 		}
 	}()
-	return handler.ConsumeClaim(session, relayed)
+	return r
+}
+
+// Messages returns the claim's channel. After the last record, it returns one
+// that closes a little later. A select that does not test for a closed channel
+// then finds the session's end, and not a nil record.
+func (r *relay) Messages() <-chan *sarama.ConsumerMessage {
+	if r.ctx.Err() == nil || len(r.messages) > 0 {
+		return r.messages
+	}
+	closing := make(chan *sarama.ConsumerMessage)
+	time.AfterFunc(5*relayTick, func() { close(closing) })
+	return closing
+}
+
+// pass sends a record once there is room, and adapts the limit while it waits.
+// It reports false if ctx ends first.
+func (r *relay) pass(m *sarama.ConsumerMessage) bool {
+	for r.ctx.Err() == nil {
+		waiting := len(r.messages)
+		if waiting < r.limit {
+			r.messages <- m
+			return true
+		}
+
+		// A fast handler must not wait for the next tick.
+		var full chan<- *sarama.ConsumerMessage
+		if r.limit == cap(r.messages) {
+			full = r.messages
+		}
+		r.timer.Reset(relayTick)
+		select {
+		case full <- m:
+			return true
+		case <-r.timer.C:
+		}
+
+		// A handler that has taken nothing may be slow, or busy with a batch.
+		// Stop sending blindly, so that its next take shows which.
+		r.limit = min(r.limit, cap(r.messages)-1)
+		if taken := waiting - len(r.messages); taken > 0 {
+			r.limit = min(max(2*taken, r.limit/2), cap(r.messages))
+		}
+	}
+	return false
 }

@@ -5,8 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"math/rand/v2"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/IBM/sarama"
@@ -14,6 +16,7 @@ import (
 	"github.com/assignkit/assignkit/consumer/saramawrap"
 	"github.com/assignkit/assignkit/internal/kafka/embedded"
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
+	"github.com/assignkit/assignkit/internal/testkit/tune"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -38,9 +41,8 @@ func TestClaimOfAMemberWithSignalsEndsWithoutItsBuffer(t *testing.T) {
 		r.must(a.rejoin())
 		a.WaitRecords(200)
 
-		// The relay may be offering the second record when the session ends.
-		if got := records.Load(); got > 2 {
-			r.Errorf("the first session has delivered %d records, want at most 2", got)
+		if got := records.Load(); got > 3 {
+			r.Errorf("the first session has delivered %d records, want at most one and the relay's two", got)
 		}
 		r.mu.Lock()
 		defer r.mu.Unlock()
@@ -48,6 +50,115 @@ func TestClaimOfAMemberWithSignalsEndsWithoutItsBuffer(t *testing.T) {
 			r.Errorf("%d different records are handled, want 200", len(r.handled))
 		}
 	})
+}
+
+// A backlog is a claim whose buffer is full until ctx ends.
+type backlog struct {
+	sarama.ConsumerGroupClaim
+	messages chan message
+}
+
+func (b backlog) Messages() <-chan message { return b.messages }
+
+func relayBacklog(ctx context.Context) sarama.ConsumerGroupClaim {
+	b := backlog{messages: make(chan message, 256)}
+	go func() {
+		defer close(b.messages)
+		for offset := int64(0); ctx.Err() == nil; offset++ {
+			select {
+			case b.messages <- &sarama.ConsumerMessage{Offset: offset}:
+			case <-ctx.Done():
+			}
+		}
+	}()
+	return saramawrap.StartRelay(ctx, b)
+}
+
+// The handler is fast for a while, and slow for the last 300 records before the
+// session's end.
+func TestRelayLeavesASlowHandlerLittleWork(t *testing.T) {
+	for seed := range uint64(tune.Cases(320)) {
+		tune.Bubble(t, func(t *testing.T) {
+			random := rand.New(rand.NewPCG(seed, 0))
+			fast, pace := random.Int64N(2)*random.Int64N(2000), time.Duration(20+random.IntN(2000))*time.Millisecond
+			ctx, end := context.WithCancel(t.Context())
+			defer end()
+
+			next, last := int64(0), fast+300
+			for m := range relayBacklog(ctx).Messages() {
+				if m.Offset != next {
+					t.Fatalf("seed %d: got offset %d, want %d", seed, m.Offset, next)
+				}
+				next++
+				if next > fast {
+					time.Sleep(pace)
+				}
+				if next == last {
+					end()
+				}
+			}
+
+			if got := next - last; got > 2 {
+				t.Errorf("seed %d: %d records came after the end, want at most 2", seed, got)
+			}
+		})
+	}
+}
+
+// The handler takes one record, and adds those that are buffered.
+func TestRelayKeepsBatchesWhole(t *testing.T) {
+	for _, size := range []int{10, 100, 250} {
+		for _, flush := range []time.Duration{time.Millisecond, 25 * time.Millisecond, 30 * time.Second} {
+			tune.Bubble(t, func(t *testing.T) {
+				ctx, end := context.WithCancel(t.Context())
+				claim := relayBacklog(ctx)
+
+				const batches = 1000
+				records := 0
+				for range batches {
+					<-claim.Messages()
+					synctest.Wait()
+					more := min(len(claim.Messages()), size-1)
+					for range more {
+						<-claim.Messages()
+					}
+					records += 1 + more
+					time.Sleep(flush)
+				}
+				end()
+				time.Sleep(time.Second) // the relay stops at its next tick
+
+				if got := records / batches; got < size*9/10 {
+					t.Errorf("with a flush of %v, a batch has %d records on average, want about %d", flush, got, size)
+				}
+			})
+		}
+	}
+}
+
+// Many handlers select without testing for a closed channel.
+func TestRelayGivesASelectNoNilRecord(t *testing.T) {
+	for range 100 {
+		tune.Bubble(t, func(t *testing.T) {
+			ctx, end := context.WithCancel(t.Context())
+			claim := relayBacklog(ctx)
+			defer time.Sleep(time.Second)
+			defer end()
+
+			for {
+				select {
+				case m := <-claim.Messages():
+					if m == nil {
+						t.Fatal("got a nil record, want the session's end")
+					}
+					end()
+					time.Sleep(time.Second)
+				case <-ctx.Done():
+					return
+				}
+			}
+		})
+	}
 }
 
 // A drainer marks records, and stops after the last one.

@@ -33,7 +33,7 @@ func NewSubscriber(
 	if err != nil {
 		return nil, nil, errors.Join(err, attachment.Close())
 	}
-	return subscriber, func() error { return errors.Join(subscriber.Close(), attachment.Close()) }, nil
+	return subscriber, func() error { return errors.Join(attachment.Close(), subscriber.Close()) }, nil
 }
 
 // A tracer is Watermill's hook for its handler. In a group, a subscriber calls

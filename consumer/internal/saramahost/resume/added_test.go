@@ -206,3 +206,28 @@ func TestStartFromOnAssignUndoesNoTransaction(t *testing.T) {
 		p.expectCommits(5, 5)
 	})
 }
+
+// The handler commits in transactions, and calls Commit at the session's end.
+func TestStartOfAnAddedPartitionUndoesNoTransaction(t *testing.T) {
+	inEveryHostAndMode(t, func(p *program) {
+		p.commit(0, 5)
+		p.commit(1, 5)
+		var last session
+		p.setup = func(s session) { last = s }
+		p.handle = p.commitInTransaction
+		group, handler := p.open()
+		p.run(group, handler, name, 2)()
+		p.must(group.Close())
+		p.grow(0)
+
+		group, handler = p.open()
+		end := p.run(group, handler, name, 3)
+		p.expectFirst(name, 2, 0, 3)
+		last.Commit()
+		end()
+
+		if got := p.cluster.Fake().GroupInfo(name).Commits[name][2].Offset; got != 4 {
+			p.Errorf("the commit of the added partition = %d, want 4", got)
+		}
+	})
+}
