@@ -68,13 +68,10 @@ func (s *hostedSession) checkAdded(ctx context.Context, parts []strategy.TopicPa
 		return
 	}
 
-	// An attachment commits its starts in Setup. So in a new group, the commits
-	// of other members' partitions may be a moment old, and prove nothing.
-	racing := m.brokers.attached && s.raw.GenerationID() == 1
 	lowest := map[string]int32{} // each topic's lowest partition with a commit
 	for p := range found {
 		m.committedOnce[p] = true
-		if racing && !slices.Contains(s.raw.Claims()[p.Topic], p.Partition) {
+		if !resume.Predates(s.raw.GenerationID(), slices.Contains(s.raw.Claims()[p.Topic], p.Partition)) {
 			continue
 		}
 		if other, ok := lowest[p.Topic]; !ok || p.Partition < other {

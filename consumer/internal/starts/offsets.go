@@ -198,12 +198,12 @@ func (t *Tracker) Resumes(name string) {
 }
 
 // FollowsOffset reports whether the group is known to have an offset for a lower
-// partition of the same topic.
-func (t *Tracker) FollowsOffset(p strategy.TopicPartition) bool {
+// partition of the same topic, which counts accepts. counts must take no lock.
+func (t *Tracker) FollowsOffset(p strategy.TopicPartition, counts func(partition int32) bool) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for partition, has := range t.topicLocked(p.Topic).hasOffset {
-		if has && partition < p.Partition {
+		if has && partition < p.Partition && counts(partition) {
 			return true
 		}
 	}

@@ -228,7 +228,11 @@ func (c *claim) isAdded() bool {
 	}
 
 	starts := sessions.member.Starts
-	return starts.FollowsOffset(f.at) &&
+	generation := c.session.GenerationID()
+	counts := func(partition int32) bool {
+		return resume.Predates(generation, c.session.feed(f.at.Topic, partition) != nil)
+	}
+	return starts.FollowsOffset(f.at, counts) &&
 		len(resume.Young(c.ctx, []strategy.TopicPartition{f.at}, starts.ListOffsets, sessions.member.Log)) > 0
 }
 

@@ -93,6 +93,11 @@ func (g *Growth) Appeared(p strategy.TopicPartition, e *Evidence) bool {
 	return s != nil && (p.Partition >= s.fresh || p.Partition >= s.first && e.Resumes(p.Topic))
 }
 
+// Predates reports whether a commit that the member has found may count as older
+// than its session. In a group's first generation, other members store their
+// starts at that very time, which would make the member's partitions look added.
+func Predates(generation int32, owned bool) bool { return owned || generation != 1 }
+
 // A ListFunc is like [callbacks.Assignment.ListOffsets], for any partitions.
 type ListFunc func(
 	context.Context, []strategy.TopicPartition, callbacks.Start,

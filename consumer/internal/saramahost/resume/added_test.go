@@ -231,3 +231,32 @@ func TestStartOfAnAddedPartitionUndoesNoTransaction(t *testing.T) {
 		}
 	})
 }
+
+// A lastOnly assigns only partition 2, as if other members had the rest.
+type lastOnly struct{ sarama.BalanceStrategy }
+
+func (s lastOnly) Plan(
+	members map[string]sarama.ConsumerGroupMemberMetadata, _ map[string][]int32,
+) (sarama.BalanceStrategyPlan, error) {
+	plan := sarama.BalanceStrategyPlan{}
+	for id := range members {
+		plan.Add(id, name, 2)
+	}
+	return plan, nil
+}
+
+func (lastOnly) Name() string { return "last-only" }
+
+// The other members of a new group have been quicker to store their starts.
+func TestCommitsOfOthersInTheFirstGenerationProveNothing(t *testing.T) {
+	inEveryHostAndMode(t, func(p *program) {
+		p.config.Consumer.Group.Rebalance.Strategy = lastOnly{sarama.NewBalanceStrategyRange()}
+		p.grow(0)
+		p.commit(0, 5)
+
+		group, handler := p.open()
+		defer p.run(group, handler, name, 1)()
+
+		p.expectFirst(name, 2, 3, 3)
+	})
+}

@@ -26,7 +26,8 @@
 //   - The member saw it appear, or saw its topic appear. If the handler has had
 //     records of the topic, the program must also resume in it.
 //   - A lower partition of its topic has a commit, and its first record is less
-//     than an hour old. A member that has just started knows no more.
+//     than an hour old. A member that has just started knows no more. In a
+//     group's first generation, that lower partition must be the member's own.
 //
 // The start of an added partition is stored by the same rule as any other.
 package resume
