@@ -488,7 +488,7 @@ func TestCloseOfAnAttachmentEndsTheWaitForACoordinator(t *testing.T) {
 	a := r.start("a", adjusted(attached(setup{}), func(c *sarama.Config) { c.Metadata.Retry.Backoff = 0 }))
 	r.settle(a)
 	r.cluster.Close()
-	embeddedtest.Eventually(t, "the member waits", func() bool { return a.logs.Count("ownership failed; retrying") > 0 })
+	embeddedtest.Eventually(t, "the member waits", func() bool { return a.logs.Count("failed; retrying") > 0 })
 
 	r.must(a.group.(*libraryGroup).after())
 
