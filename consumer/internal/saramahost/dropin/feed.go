@@ -13,6 +13,8 @@ import (
 type feed struct {
 	at     strategy.TopicPartition
 	member *Member
+	// followsOffset says that a lower partition had an offset at the assignment.
+	followsOffset bool
 
 	// Sessions.mu guards these fields.
 	session *groupSession // the latest session that claimed the partition, or nil

@@ -7,6 +7,7 @@ import (
 	"github.com/IBM/sarama"
 
 	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/consumer/internal/saramahost/resume"
 	"github.com/assignkit/assignkit/consumer/internal/shutdown"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -93,6 +94,14 @@ func (s *Sessions) addFeedLocked(p strategy.TopicPartition, a *callbacks.Assignm
 	}
 	f.byDefault = f.committed == none && set.From == callbacks.FromCommitted
 	f.stale = f.byDefault && a.Refused[p] != nil
+
+	// Decide now. A claim can wait long for its leader, while the member stores
+	// the starts of the other partitions.
+	atEnd := f.byDefault && f.start.From == callbacks.FromLatest
+	f.followsOffset = atEnd && s.member.Starts.FollowsOffset(p, func(partition int32) bool {
+		_, own := a.Committed[strategy.TopicPartition{Topic: p.Topic, Partition: partition}]
+		return resume.Predates(a.Generation, own)
+	})
 
 	// In the very next generation, no other member has had the partition.
 	if c, ok := s.carried[p]; ok && a.Generation == c.generation+1 {

@@ -227,13 +227,8 @@ func (c *claim) isAdded() bool {
 		return undecided
 	}
 
-	starts := sessions.member.Starts
-	generation := c.session.GenerationID()
-	counts := func(partition int32) bool {
-		return resume.Predates(generation, c.session.feed(f.at.Topic, partition) != nil)
-	}
-	return starts.FollowsOffset(f.at, counts) &&
-		len(resume.Young(c.ctx, []strategy.TopicPartition{f.at}, starts.ListOffsets, sessions.member.Log)) > 0
+	m := &sessions.member
+	return f.followsOffset && len(resume.Young(c.ctx, []strategy.TopicPartition{f.at}, m.Starts.ListOffsets, m.Log)) > 0
 }
 
 // checkRange looks up both ends of a log that cannot be fetched at present, and

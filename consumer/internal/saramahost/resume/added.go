@@ -105,7 +105,7 @@ type ListFunc func(
 
 // Young returns the partitions whose first record is less than an hour old.
 // Pass those that have no commit, although a lower partition of their topic has
-// one. Young logs the result, because it is a guess.
+// one. Young warns of the result, because it is a guess.
 func Young(
 	ctx context.Context, parts []strategy.TopicPartition, list ListFunc, log *slog.Logger,
 ) []strategy.TopicPartition {
@@ -122,7 +122,7 @@ func Young(
 		return !found || first > 0
 	})
 	if len(young) > 0 {
-		log.Info("partitions seem to be added; reading them from the beginning", "partitions", strategy.ByTopic(young))
+		log.Warn("partitions seem to be added; reading them from the beginning", "partitions", strategy.ByTopic(young))
 	}
 	return young
 }

@@ -451,7 +451,8 @@ func (h sweepLogHandler) Handle(_ context.Context, record slog.Record) error {
 	if strings.HasPrefix(record.Message, "partitions start later") {
 		h.warnedOfLateStart = true
 	}
-	if strings.HasPrefix(record.Message, "partitions have no offset, unlike others") {
+	if strings.HasPrefix(record.Message, "partitions have no offset, unlike others") ||
+		strings.HasPrefix(record.Message, "partitions seem to be added") {
 		h.warnedOfGuess = true
 	}
 	words := []string{record.Message}
