@@ -95,6 +95,8 @@ func (g *splitGroup) wantLatestShare() {
 
 // ownRebalances counts the rebalances that the leader has begun for signals.
 func (g *splitGroup) ownRebalances() (n int) {
+	g.members[0].Mu.Lock()
+	defer g.members[0].Mu.Unlock()
 	for _, e := range g.members[0].RebalancesEnded() {
 		if e.Cause == "signals" {
 			n++
@@ -209,12 +211,16 @@ func TestTimeoutAboveTheRebalanceTimeout(t *testing.T) {
 		})
 		g.delay.Store(int64(20 * time.Second))
 		leader := g.members[0]
-		before := len(leader.RebalancesEnded())
+		ended := func() (n int) {
+			leader.Update(func() { n = len(leader.RebalancesEnded()) })
+			return n
+		}
+		before := ended()
 
 		g.change(2, 0)
 		time.Sleep(9 * time.Second)
 
-		if got := len(leader.RebalancesEnded()) - before; got != 1 {
+		if got := ended() - before; got != 1 {
 			t.Errorf("%d rebalances ended within the rebalance timeout, want 1", got)
 		}
 		time.Sleep(30 * time.Second)
