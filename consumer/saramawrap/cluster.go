@@ -18,10 +18,9 @@ import (
 // newClient returns a client that is separate from the application's. It
 // connects when it is first used.
 func newClient(addrs []string, config *sarama.Config) (sarama.Client, error) {
-	own := new(*config)
-	own.Metadata.Full = false                              // or NewClient would connect at once
-	own.Metadata.AllowAutoTopicCreation = false            // a deleted topic must not come back
-	own.MetricRegistry = sarama.NewConfig().MetricRegistry // closing a client unregisters its metrics
+	own := withOwnMetrics(config)
+	own.Metadata.Full = false                   // or NewClient would connect at once
+	own.Metadata.AllowAutoTopicCreation = false // a deleted topic must not come back
 	return sarama.NewClient(addrs, own)
 }
 

@@ -21,8 +21,9 @@ import (
 type brokers struct {
 	client   sarama.Client
 	group    string
-	seeds    []string // nil for a client of the application
-	attached bool     // the client is an attachment's, so no group refreshes its metadata
+	seeds    []string    // nil for a client of the application
+	own      *connection // nil unless Sarama's group uses the client too
+	attached bool        // the client is an attachment's, so no group refreshes its metadata
 }
 
 // ask sends a request to the coordinator. After a broken connection or a
@@ -30,12 +31,14 @@ type brokers struct {
 // [retry]. send must return a response's error code as a sarama.KError.
 func ask[T any](ctx context.Context, b brokers, send func(*sarama.Broker) (T, error)) (T, error) {
 	return retry(ctx, b.client.Config(), func() (result T, repeat bool, err error) {
-		coordinator, err := b.client.Coordinator(b.group)
+		coordinator, done, err := b.connect()
 		if err != nil {
+			done()
 			return result, true, err
 		}
 
 		result, err = send(coordinator)
+		done()
 		code, responded := errors.AsType[sarama.KError](err)
 		switch {
 		case err == nil, responded && !isRetriable(code):
@@ -82,13 +85,12 @@ func (b brokers) confirm(ctx context.Context, e callbacks.Event, p strategy.Topi
 	})
 }
 
-// isGenerationOver reports whether the coordinator says that the member's
-// generation is over. It asks only once, as Sarama is about to join, and
-// reports false if it gets no response.
-func (b brokers) isGenerationOver(e callbacks.Event) bool {
+// beatOnce returns the error code of one heartbeat, or ErrNoError if it gets no
+// response. It does not retry, as Sarama is about to join.
+func (b brokers) beatOnce(e callbacks.Event) sarama.KError {
 	coordinator, err := b.client.Coordinator(b.group)
 	if err != nil {
-		return false
+		return sarama.ErrNoError
 	}
 
 	err = b.heartbeat(coordinator, e)
@@ -98,26 +100,38 @@ func (b brokers) isGenerationOver(e callbacks.Event) bool {
 	if err != nil && !responded {
 		balance.Reconnect(b.client, coordinator)
 	}
+	return code
+}
 
+// isGenerationOver reports whether the coordinator says that the member's
+// generation is over.
+func (b brokers) isGenerationOver(e callbacks.Event) bool {
 	// Any reason but LossFailed means that the member is unknown or fenced, or
 	// has an old generation.
+	code := b.beatOnce(e)
 	return code == sarama.ErrRebalanceInProgress || lossReason(code) != callbacks.LossFailed
+}
+
+func (b brokers) describe(coordinator *sarama.Broker) (*sarama.GroupDescription, error) {
+	response, err := coordinator.DescribeGroups(&sarama.DescribeGroupsRequest{Groups: []string{b.group}})
+	switch {
+	case err != nil:
+		return nil, err
+	case len(response.Groups) != 1:
+		return nil, sarama.ErrIncompleteResponse
+	case response.Groups[0].ErrorCode != 0:
+		return nil, sarama.KError(response.Groups[0].ErrorCode)
+	}
+	return response.Groups[0], nil
 }
 
 // groupState returns the state of the group, such as "Stable".
 func (b brokers) groupState(ctx context.Context) (string, error) {
-	return ask(ctx, b, func(coordinator *sarama.Broker) (string, error) {
-		response, err := coordinator.DescribeGroups(&sarama.DescribeGroupsRequest{Groups: []string{b.group}})
-		switch {
-		case err != nil:
-			return "", err
-		case len(response.Groups) != 1:
-			return "", sarama.ErrIncompleteResponse
-		case response.Groups[0].ErrorCode != 0:
-			return "", sarama.KError(response.Groups[0].ErrorCode)
-		}
-		return response.Groups[0].State, nil
-	})
+	group, err := ask(ctx, b, b.describe)
+	if err != nil {
+		return "", err
+	}
+	return group.State, nil
 }
 
 // groupStateSoon is groupState for a caller that must wait only briefly.

@@ -240,13 +240,11 @@ func TestRejoinWhileRevokingIsNoError(t *testing.T) {
 	b := r.start("b", s)
 	<-syncing.reached
 
-	session := *a.session.Load()
 	r.must(a.rejoin())
-	<-session.Context().Done()
 	syncing.open()
 
 	r.awaitShare(a, b)
-	a.expectNoErrors()
+	a.expectSteps("setup")
 }
 
 func TestEditThatNeedsLoadIsRejected(t *testing.T) {

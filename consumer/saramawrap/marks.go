@@ -1,7 +1,6 @@
 package saramawrap
 
 import (
-	"slices"
 	"sync/atomic"
 
 	"github.com/IBM/sarama"
@@ -16,10 +15,7 @@ import (
 // only back. It is safe for concurrent use.
 type markingSession struct {
 	sarama.ConsumerGroupSession
-	// marks has a topic's marks by partition number, and nil for those of other
-	// members. It does not change, so it needs no lock. Hashing a topic and
-	// partition together would cost as much as Sarama's own mark.
-	marks map[string][]*mark
+	marks table[mark]
 }
 
 // A mark holds a partition's offsets, each -1 if there is none. next mirrors
@@ -32,35 +28,13 @@ func (m *mark) startAt(offset int64) {
 	m.next.Store(offset)
 }
 
-// newMarkingSession starts each claimed partition at its commit, as Sarama
-// does.
-func newMarkingSession(
-	session sarama.ConsumerGroupSession, claims []strategy.TopicPartitions,
-	committed map[strategy.TopicPartition]callbacks.Offset,
-) *markingSession {
-	s := &markingSession{session, map[string][]*mark{}}
-	for _, t := range claims {
-		marks := make([]*mark, slices.Max(t.Partitions)+1)
-		for _, partition := range t.Partitions {
-			marks[partition] = &mark{}
-			marks[partition].startAt(-1)
-		}
-		s.marks[t.Topic] = marks
-	}
-
-	for p, found := range committed {
-		s.markOf(p.Topic, p.Partition).startAt(found.Offset)
-	}
-	return s
-}
-
-// markOf returns nil for a partition that the session has not claimed.
-func (s *markingSession) markOf(topic string, partition int32) *mark {
-	marks := s.marks[topic]
-	if partition < 0 || int(partition) >= len(marks) {
-		return nil
-	}
-	return marks[partition]
+// add starts each partition at its commit, as Sarama does.
+func (s *markingSession) add(parts []strategy.TopicPartitions, committed map[strategy.TopicPartition]callbacks.Offset) {
+	s.marks.set(parts, func(p strategy.TopicPartition) *mark {
+		m := &mark{}
+		m.startAt(commitOf(committed, p).Offset)
+		return m
+	})
 }
 
 func (s *markingSession) MarkMessage(m *sarama.ConsumerMessage, metadata string) {
@@ -72,7 +46,7 @@ func (s *markingSession) MarkOffset(topic string, partition int32, offset int64,
 
 	// Raise next without a lock. If another goroutine has marked meanwhile,
 	// compare again, so that the higher offset wins.
-	m := s.markOf(topic, partition)
+	m := s.marks.at(strategy.TopicPartition{Topic: topic, Partition: partition})
 	for m != nil {
 		next := m.next.Load()
 		if offset <= next || m.next.CompareAndSwap(next, offset) {
@@ -84,7 +58,7 @@ func (s *markingSession) MarkOffset(topic string, partition int32, offset int64,
 func (s *markingSession) ResetOffset(topic string, partition int32, offset int64, metadata string) {
 	s.ConsumerGroupSession.ResetOffset(topic, partition, offset, metadata)
 
-	m := s.markOf(topic, partition)
+	m := s.marks.at(strategy.TopicPartition{Topic: topic, Partition: partition})
 	if m != nil && offset < m.next.Load() {
 		// Sarama may have committed past the start by now. So the position
 		// counts as moved from here on, even if it returns to the start.
@@ -99,20 +73,18 @@ func (s *markingSession) ResetOffset(topic string, partition int32, offset int64
 func (s *markingSession) moveTo(p strategy.TopicPartition, to callbacks.Offset) {
 	s.ConsumerGroupSession.MarkOffset(p.Topic, p.Partition, to.Offset, to.Metadata)
 	s.ConsumerGroupSession.ResetOffset(p.Topic, p.Partition, to.Offset, to.Metadata)
-	s.markOf(p.Topic, p.Partition).startAt(to.Offset)
+	if m := s.marks.at(p); m != nil { // a commit may outlast its OnRevoke
+		m.startAt(to.Offset)
+	}
 }
 
 // positions returns the offsets that the handler has moved.
-func (s *markingSession) positions() map[strategy.TopicPartition]int64 {
+func (s *markingSession) positions(parts []strategy.TopicPartitions) map[strategy.TopicPartition]int64 {
 	positions := map[strategy.TopicPartition]int64{}
-	for topic, marks := range s.marks {
-		for partition, m := range marks {
-			if m == nil {
-				continue
-			}
-			if next := m.next.Load(); next >= 0 && next != m.start.Load() {
-				positions[strategy.TopicPartition{Topic: topic, Partition: int32(partition)}] = next
-			}
+	for p := range callbacks.Each(parts) {
+		m := s.marks.at(p)
+		if next := m.next.Load(); next >= 0 && next != m.start.Load() {
+			positions[p] = next
 		}
 	}
 	return positions

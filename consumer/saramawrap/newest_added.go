@@ -7,7 +7,6 @@ import (
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer/internal/saramahost/resume"
 	"github.com/assignkit/assignkit/internal/guard"
-	"github.com/assignkit/assignkit/internal/partitionlist"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -16,16 +15,18 @@ import (
 // the group noticed it. This file starts such a partition at its beginning.
 // Package resume has the rule that says which partitions are added.
 
-// findAdded notes the session's added partitions for startAdded. topics are the
-// subscribed ones, as far as they are known.
+// findAdded notes for startAdded which of the session's new partitions are added
+// to their topics. topics are the subscribed ones, as far as they are known.
 //
 // Call it before OnAssign. The other members of a new group store their starts
 // meanwhile, and those commits would make this member's partitions look added.
-func (s *hostedSession) findAdded(topics []string) {
+func (s *hostedSession) findAdded(topics []string, parts []strategy.TopicPartitions) {
 	m := s.member
 	ctx, cancel := context.WithTimeout(m.open, checkTimeout)
 	defer cancel()
 
+	s.added = nil
+	s.resuming.noteRecords()
 	claims := s.raw.Claims()
 	for _, topic := range topics {
 		// An attachment's client may have to ask a broker. If that fails,
@@ -39,7 +40,7 @@ func (s *hostedSession) findAdded(topics []string) {
 	// Send no request where a mark will do, or a commit is known. Partition 0
 	// is added only together with its topic.
 	var open []strategy.TopicPartition
-	for p := range callbacks.Each(partitionlist.FromMap(claims)) {
+	for p := range callbacks.Each(parts) {
 		switch appeared := m.growth.Appeared(p, &m.evidence); {
 		case appeared && m.evidence.AutoCommit && m.evidence.Resumes(p.Topic):
 			s.added = append(s.added, p)
@@ -49,6 +50,18 @@ func (s *hostedSession) findAdded(topics []string) {
 	}
 	if len(open) > 0 {
 		s.checkAdded(ctx, open)
+	}
+}
+
+// noteRecords notes the topics of which the handler has had records, in claims
+// that began at the log's end.
+func (s *resumingSession) noteRecords() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for p, start := range s.claims.all {
+		if start.claim != nil && start.hasRecords() {
+			s.growth.NoteRecords(p.Topic)
+		}
 	}
 }
 
@@ -82,11 +95,14 @@ func (s *hostedSession) checkAdded(ctx context.Context, parts []strategy.TopicPa
 	var unseen []strategy.TopicPartition
 	for _, p := range parts {
 		_, committed := found[p]
+		appeared := m.growth.Appeared(p, &m.evidence)
 		switch first, ok := lowest[p.Topic]; {
 		case committed:
-		case m.growth.Appeared(p, &m.evidence):
+		case appeared && (!s.setupCalled || m.evidence.Resumes(p.Topic)):
 			s.added = append(s.added, p)
-		case ok && first < p.Partition:
+		case appeared, ok && first < p.Partition:
+			// A cooperative session may have outlasted the topic's growth by
+			// days, and this program may want only new records.
 			unseen = append(unseen, p)
 		}
 	}

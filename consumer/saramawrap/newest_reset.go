@@ -33,25 +33,23 @@ func (c clamp) mark(offset int64) clamp  { return clamp{max(c.low, offset), max(
 func (c clamp) reset(offset int64) clamp { return clamp{min(c.low, offset), min(c.high, offset)} }
 func (c clamp) apply(commit int64) int64 { return min(max(commit, c.low), c.high) }
 
-// noteMove notes a mark or a reset, if it precedes the claims. Later ones do
-// not affect the offsets at which Sarama opens them.
-func (s *resumingSession) noteMove(p strategy.TopicPartition, move func(clamp, int64) clamp, offset int64) {
-	if s.setUp.Load() {
+// noteMove notes a mark or a reset, if it precedes the claim. A later one does not
+// affect the offset at which Sarama opens the claim.
+func (s *resumingSession) noteMove(start *claimStart, move func(clamp, int64) clamp, offset int64) {
+	if start.fixed.Load() {
 		return
 	}
 
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if start := s.claims[p]; start != nil {
-		start.moves = move(start.moves, offset)
-	}
+	start.moves = move(start.moves, offset)
 }
 
 // isMoved reports whether OnAssign or Setup has chosen a partition's offset.
 func (s *resumingSession) isMoved(p strategy.TopicPartition) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.claims[p].moves != unmoved
+	return s.claims.at(p).moves != unmoved
 }
 
 // fetchWanted returns the offsets at which Sarama tries to open the claims. It
@@ -81,7 +79,7 @@ func (s *resumingSession) wanted(
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	found := commitOf(committed, p)
-	found.Offset = s.claims[p].moves.apply(found.Offset)
+	found.Offset = s.claims.at(p).moves.apply(found.Offset)
 	return found
 }
 
@@ -114,24 +112,29 @@ func (s *resumingSession) checkClaim(claim sarama.ConsumerGroupClaim) (readable 
 		return true, nil
 	}
 	s.raw.MarkOffset(p.Topic, p.Partition, log.start, wanted.Metadata)
-	s.mustCheck.Store(true) // the next session's endSetup checks all claims
+	s.mustCheck.Store(true) // the next session's fixStarts checks all claims
 	return false, nil
 }
 
-// endSetup follows the handler's Setup. If an earlier session had an offset
-// before its log, it raises all such offsets before the claims open. The mark
+// fixStarts is the last step before the partitions' claims open. If an earlier
+// session had an offset before its log, it raises all such offsets. The mark
 // from checkClaim is not enough: it may never be committed, Setup may undo it,
 // and each further partition would end another session.
-func (s *resumingSession) endSetup() {
+func (s *resumingSession) fixStarts(parts []strategy.TopicPartitions) {
 	s.setUp.Store(true)
-	if !s.mustCheck.Load() || len(s.claims) == 0 {
+	defer func() {
+		for p := range callbacks.Each(parts) {
+			s.claims.at(p).fixed.Store(true)
+		}
+	}()
+	if !s.mustCheck.Load() || len(parts) == 0 {
 		return
 	}
 
 	ctx, cancel := context.WithTimeout(s.Context(), s.config.Consumer.Group.Session.Timeout)
 	defer cancel()
 	brokers := s.brokers
-	wanted, fetchErr := s.fetchWanted(ctx, s.raw.Claims())
+	wanted, fetchErr := s.fetchWanted(ctx, partitionlist.ToMap(parts))
 	logStarts, listErr := brokers.listOffsets(ctx, brokers.withLeaders(slices.Collect(maps.Keys(wanted))), earliest)
 	err := cmp.Or(fetchErr, listErr)
 	if err != nil {

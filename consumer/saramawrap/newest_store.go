@@ -41,10 +41,12 @@ type logRange struct {
 
 func newLookups() *lookups { return &lookups{logs: map[strategy.TopicPartition]logRange{}} }
 
-func (l *lookups) clear() {
+func (l *lookups) forget(parts []strategy.TopicPartitions) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	clear(l.logs)
+	for p := range callbacks.Each(parts) {
+		delete(l.logs, p)
+	}
 }
 
 // note records a result of Sarama's GetOffset, where at is the requested time.
@@ -83,11 +85,9 @@ func (l *lookups) of(p strategy.TopicPartition) logRange {
 	return l.logs[p]
 }
 
-func everyTopic(string) bool { return true }
-
-// store stores the pending starts of the selected topics, if the program
-// resumes in them. It only logs a failure, after which they stay pending.
-func (s *resumingSession) store(selected func(topic string) bool) {
+// store stores the pending starts of the selected partitions, if the program
+// resumes in their topics. It only logs a failure, after which they stay pending.
+func (s *resumingSession) store(selected func(strategy.TopicPartition) bool) {
 	// write may hand starts to Sarama as marks. Have Sarama commit those.
 	defer s.commitStarts()
 
@@ -110,11 +110,11 @@ func (s *resumingSession) store(selected func(topic string) bool) {
 	}
 }
 
-func (s *resumingSession) storable(selected func(topic string) bool) (parts []strategy.TopicPartition) {
+func (s *resumingSession) storable(selected func(strategy.TopicPartition) bool) (parts []strategy.TopicPartition) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for p := range s.claims {
-		if selected(p.Topic) && s.isStorableLocked(p) {
+	for p, start := range s.claims.all {
+		if selected(p) && s.isStorableLocked(start) {
 			parts = append(parts, p)
 		}
 	}
@@ -124,8 +124,7 @@ func (s *resumingSession) storable(selected func(topic string) bool) (parts []st
 // isStorableLocked reports whether a start is pending, and cannot overtake a
 // transaction. Without automatic commits, a handler may be committing one for
 // any partition whose records it is working on.
-func (s *resumingSession) isStorableLocked(p strategy.TopicPartition) bool {
-	start := s.claims[p]
+func (s *resumingSession) isStorableLocked(start *claimStart) bool {
 	return start.pending && (s.autoCommits() || start.returned || !start.hasRecords())
 }
 
@@ -140,11 +139,13 @@ func (s *resumingSession) write(ctx context.Context, parts []strategy.TopicParti
 		return err
 	}
 
+	// Take the generation first. If a partition moves to another member
+	// meanwhile, the coordinator then refuses the commit.
+	member := callbacks.Event{Member: s.MemberID(), Generation: s.GenerationID()}
 	starts := s.decideStarts(parts, found)
 	if len(starts) == 0 {
 		return nil
 	}
-	member := callbacks.Event{Member: s.MemberID(), Generation: s.GenerationID()}
 	failed, err := s.brokers.commit(ctx, member, starts)
 	if err != nil {
 		return err
@@ -154,8 +155,8 @@ func (s *resumingSession) write(ctx context.Context, parts []strategy.TopicParti
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for p := range starts {
-		if failed[p] == nil {
-			s.claims[p].pending = false
+		if start := s.claims.at(p); start != nil && failed[p] == nil {
+			start.pending = false
 		}
 	}
 	return errors.Join(slices.Collect(maps.Values(failed))...)
@@ -206,9 +207,10 @@ func (s *resumingSession) decideStarts(
 	defer s.mu.Unlock()
 	starts := map[strategy.TopicPartition]callbacks.Offset{}
 	for _, p := range parts {
-		start := s.claims[p]
+		start := s.claims.at(p)
 		switch committed := commitOf(found, p).Offset; {
-		case committed == inTransaction, !s.isStorableLocked(p), !s.evidence.Resumes(p.Topic):
+		case start == nil: // the partition was removed during the fetch
+		case committed == inTransaction, !s.isStorableLocked(start), !s.evidence.Resumes(p.Topic):
 			// It could undo a transaction, or the program may want only new
 			// records. It stays pending, as either can change.
 		case committed >= 0:
@@ -216,7 +218,7 @@ func (s *resumingSession) decideStarts(
 		case s.autoCommits():
 			// A request of the wrapper could replace a mark that Sarama has
 			// committed since the fetch. A mark cannot.
-			s.markStartLocked(p)
+			s.markStartLocked(p, start)
 		default:
 			// Sarama's Commit would also commit the handler's marks.
 			starts[p] = callbacks.Offset{Offset: start.offset}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer/internal/saramahost/balance"
+	"github.com/assignkit/assignkit/consumer/internal/wait"
 	"github.com/assignkit/assignkit/internal/group/membership"
 	"github.com/assignkit/assignkit/internal/host"
 )
@@ -27,8 +28,8 @@ var errJoinAgain = errors.New("saramawrap: joining again")
 // follower repeats its last user data to avoid a rebalance, and changes it to
 // get one.
 //
-// Any goroutine may use requested and rebalance. The other fields change only
-// within Sarama's Consume, which holds Sarama's lock.
+// Any goroutine may use requested, rebalance and moves. The other fields change
+// only within Sarama's Consume, which holds Sarama's lock.
 type offers struct {
 	*assignors
 	strategies  []sarama.BalanceStrategy
@@ -36,8 +37,11 @@ type offers struct {
 	cooperative bool
 
 	requested atomic.Pointer[string] // the reason for a rebalance that no join has served yet
-	rebalance chan struct{}          // wakes the session for it
+	rebalance wait.Signal            // wakes the session for it
 	asking    bool                   // joins ask for that rebalance, until one gets an assignment
+
+	moves  atomic.Pointer[moves]  // of the running session, or nil
+	redate func(generation int32) // gives the strategy in effect a later generation; may be nil
 
 	// beforeJoin resets led and deliver, and OnAssignment sets them.
 	led     bool                        // this member has computed the assignment
@@ -51,7 +55,7 @@ type offers struct {
 
 // newOffers returns the strategies for one member: the assignors, and then the
 // bridges, which are the configured Sarama strategies under [Options.Bridge].
-// Without assignors, it returns the configured strategies as they are.
+// An eager member without assignors gets the configured strategies as they are.
 func (o *Options) newOffers(b brokers) (*offers, error) {
 	hosted, err := o.newAssignors(b)
 	if err != nil {
@@ -61,9 +65,9 @@ func (o *Options) newOffers(b brokers) (*offers, error) {
 	config := b.client.Config()
 	all := &offers{
 		assignors: hosted, static: b.instanceID() != nil, cooperative: isCooperative(config),
-		rebalance: make(chan struct{}, 1),
+		rebalance: wait.NewSignal(),
 	}
-	if len(o.Assignors) == 0 {
+	if len(o.Assignors) == 0 && !all.cooperative {
 		all.strategies = balance.Configured(config)
 		return all, nil
 	}
@@ -100,23 +104,24 @@ func (o *offers) start(ctx context.Context) error {
 	return o.assignors.start(client, func(id string) bool { return o.session != nil && o.session.MemberID() == id })
 }
 
-// requestRebalance has the running session end, or else the next join serve the
-// request. It does not block.
+// requestRebalance has the running session start a rebalance, or else the next
+// join. It does not block.
 func (o *offers) requestRebalance(cause membership.Cause, reason string) {
 	o.meter.request(cause, reason)
 	o.requested.Store(&reason)
-	select {
-	case o.rebalance <- struct{}{}:
-	default:
-	}
+	o.rebalance.Notify()
 }
 
 // synced follows each assignment. A cooperative rebalance has no Setup, and so
 // ends here.
-func (o *offers) synced(generation int32) {
-	o.asking = false
+func (o *offers) synced(a *sarama.ConsumerGroupMemberAssignment, generation int32) {
+	o.asking, o.redate = false, nil
 	if o.cooperative {
 		o.meter.end(generation)
+	}
+	if m := o.moves.Load(); m != nil {
+		m.synced(a.Topics, generation)
+		o.rebalance.Notify() // a request may have come during the join
 	}
 }
 
@@ -150,8 +155,16 @@ func (o *offers) noteQuietEnd() { o.endedQuietly = !o.led && !o.cooperative }
 // beforeJoin decides whether the next join repeats the last one's user data.
 // New data names the latest assignment. Sticky assignors need that in a
 // rebalance, but in a stable group the change would cause one.
-func (o *offers) beforeJoin() {
+func (o *offers) beforeJoin(caller sarama.BalanceStrategy) {
+	// Sarama calls every strategy for each join, in order. Decide only once.
+	if caller != o.strategies[0] {
+		return
+	}
+
 	o.meter.begin(membership.GroupRebalances)
+	if m := o.moves.Load(); m != nil && m.beforeJoin() && o.redate != nil {
+		o.redate(m.hooks.group.generation.Load())
+	}
 	o.led = false
 	o.deliver = nil
 
@@ -196,10 +209,7 @@ type memberStrategy struct {
 // SubscriptionUserData returns the user data for a join: the last join's if the
 // member repeats that, and otherwise new data.
 func (s *memberStrategy) SubscriptionUserData(topics []string) ([]byte, error) {
-	// Sarama calls every strategy for each join, in order. Decide only once.
-	if s.Strategy == s.offers.list[0] {
-		s.offers.beforeJoin()
-	}
+	s.offers.beforeJoin(s)
 
 	// A join with other topics causes a rebalance anyway.
 	if !s.offers.repeating || !slices.Equal(topics, s.topics) {
@@ -228,5 +238,5 @@ func (s *memberStrategy) OnAssignment(a *sarama.ConsumerGroupMemberAssignment, g
 		o.deliver()
 		o.deliver = func() {}
 	}
-	o.synced(generation)
+	o.synced(a, generation)
 }

@@ -33,11 +33,6 @@ func TestConstructorsRefuseBadOptions(t *testing.T) {
 		adjust     func(*sarama.Config)
 		want       string
 	}{
-		"callbacks with a cooperative strategy": {
-			options:    options{Assignors: one, Callbacks: callbacks.Funcs{}},
-			configured: sarama.NewBalanceStrategyCooperativeSticky(),
-			want:       "Callbacks need eager strategies",
-		},
 		"the same name once cooperative": {
 			options:    options{Assignors: append(one, strategy.Cooperative(one[0]))},
 			configured: sarama.NewBalanceStrategyCooperativeSticky(),
@@ -100,6 +95,17 @@ func TestConstructorsRefuseBadOptions(t *testing.T) {
 			}
 		}
 		r.must(client.Close())
+	}
+}
+
+func TestAttachRefusesCallbacksInACooperativeGroup(t *testing.T) {
+	config := sarama.NewConfig()
+	cooperatively(setup{}).adjust(config)
+
+	_, err := saramawrap.Options{Callbacks: callbacks.Funcs{}}.Attach([]string{embeddedtest.Nobody(t)}, "billing", config)
+
+	if want := "cannot hold a cooperative group's new claims"; err == nil || !strings.Contains(err.Error(), want) {
+		t.Errorf("Attach = %v, want an error with %q", err, want)
 	}
 }
 

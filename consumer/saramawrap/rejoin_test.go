@@ -22,7 +22,7 @@ func TestBrokerGetsTheReasonOfRejoin(t *testing.T) {
 			s = adjusted(s, func(c *sarama.Config) { c.Version = sarama.V3_2_0_0 })
 			a := r.start("a", through(s, func(x *faultnet.Exchange) {
 				if join, ok := x.Request.(*kmsg.JoinGroupRequest); ok && join.Reason != nil {
-					reason.Store(join.Reason)
+					reason.CompareAndSwap(nil, join.Reason) // the join that starts the rebalance
 				}
 			}))
 			_, before := r.settle(a)

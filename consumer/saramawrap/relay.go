@@ -2,7 +2,9 @@ package saramawrap
 
 import (
 	"context"
+	"errors"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/IBM/sarama"
@@ -12,7 +14,8 @@ import (
 
 // When a session ends, Sarama's claim first delivers its buffer, which is full
 // in a backlog. A slow handler that only ranges over the channel then outlasts
-// the rebalance timeout, and a lag rule asks for one rebalance after another.
+// the rebalance timeout, and a lag rule asks for one rebalance after another. A
+// revoked claim does the same, and its handler has no context to watch.
 //
 // Records cannot be taken back from a channel, because the handler could receive
 // a later one meanwhile, and mark it. Nor can the channel do without a buffer,
@@ -26,18 +29,20 @@ const (
 	leastRelayed = 2
 )
 
-// handle runs the handler's ConsumeClaim. A relay costs time for each record,
-// so the handler gets Sarama's own claim unless an assignor uses signals.
+// handle runs the handler's ConsumeClaim. ctx ends with the claim. A relay costs
+// time for each record, so the handler gets Sarama's own claim unless an assignor
+// uses signals, or a cooperative group has callbacks.
 func (all *assignors) handle(
-	handler sarama.ConsumerGroupHandler, session sarama.ConsumerGroupSession, claim sarama.ConsumerGroupClaim,
+	ctx context.Context, handler sarama.ConsumerGroupHandler, session sarama.ConsumerGroupSession,
+	claim sarama.ConsumerGroupClaim,
 ) error {
-	if !slices.ContainsFunc(all.list, func(s *balance.Strategy) bool { return len(s.Host.Signals(nil)) > 0 }) {
+	usesSignals := func(s *balance.Strategy) bool { return len(s.Host.Signals(nil)) > 0 }
+	if !all.relays && !slices.ContainsFunc(all.list, usesSignals) {
 		return handler.ConsumeClaim(session, claim)
 	}
 
-	// A cooperative session outlasts its claims, so the handler's return must
-	// stop the relay too.
-	ctx, cancel := context.WithCancel(session.Context())
+	// The handler may return by itself, which must stop the relay too.
+	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	return handler.ConsumeClaim(session, startRelay(ctx, claim))
 }
@@ -47,6 +52,7 @@ type relay struct {
 	sarama.ConsumerGroupClaim
 	ctx      context.Context
 	messages chan *sarama.ConsumerMessage
+	closing  func() chan *sarama.ConsumerMessage // returns one channel, which closes soon after the first call
 
 	// Only the relay's goroutine uses these fields.
 	limit int // of the records in messages
@@ -57,6 +63,11 @@ func startRelay(ctx context.Context, claim sarama.ConsumerGroupClaim) *relay {
 	r := &relay{
 		ConsumerGroupClaim: claim, ctx: ctx, limit: leastRelayed, timer: time.NewTimer(relayTick),
 		messages: make(chan *sarama.ConsumerMessage, max(leastRelayed, cap(claim.Messages()))),
+		closing: sync.OnceValue(func() chan *sarama.ConsumerMessage {
+			closing := make(chan *sarama.ConsumerMessage)
+			time.AfterFunc(5*relayTick, func() { close(closing) })
+			return closing
+		}),
 	}
 	go func() {
 		defer close(r.messages)
@@ -69,16 +80,14 @@ func startRelay(ctx context.Context, claim sarama.ConsumerGroupClaim) *relay {
 	return r
 }
 
-// Messages returns the claim's channel. After the last record, it returns one
-// that closes a little later. A select that does not test for a closed channel
+// Messages returns the claim's channel. After a session's last record, it returns
+// one that closes a little later. A select that does not test for a closed channel
 // then finds the session's end, and not a nil record.
 func (r *relay) Messages() <-chan *sarama.ConsumerMessage {
-	if r.ctx.Err() == nil || len(r.messages) > 0 {
+	if r.ctx.Err() == nil || len(r.messages) > 0 || errors.Is(context.Cause(r.ctx), errRevoked) {
 		return r.messages
 	}
-	closing := make(chan *sarama.ConsumerMessage)
-	time.AfterFunc(5*relayTick, func() { close(closing) })
-	return closing
+	return r.closing()
 }
 
 // pass sends a record once there is room, and adapts the limit while it waits.

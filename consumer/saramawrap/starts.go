@@ -23,11 +23,11 @@ import (
 // applyStarts turns the starts that OnAssign has set into offsets, the only
 // kind that Sarama's session takes, and moves the marks there. With AutoCommit,
 // Sarama commits its marks even if Setup fails, so applyStarts moves none
-// unless it finds all.
+// unless it finds all. It returns the offsets.
 func (o *ownership) applyStarts(
 	ctx context.Context, starts map[strategy.TopicPartition]callbacks.Start,
 	committed map[strategy.TopicPartition]callbacks.Offset,
-) error {
+) (map[strategy.TopicPartition]callbacks.Offset, error) {
 	given := map[strategy.TopicPartition]int64{}
 	lookups := map[callbacks.Start][]strategy.TopicPartition{}
 	for p, start := range starts {
@@ -43,7 +43,7 @@ func (o *ownership) applyStarts(
 	offsets := map[strategy.TopicPartition]int64{}
 	for start, partitions := range lookups {
 		if err := o.findStarts(ctx, partitions, start, offsets); err != nil {
-			return err
+			return nil, err
 		}
 	}
 
@@ -54,20 +54,19 @@ func (o *ownership) applyStarts(
 	o.noteUnchecked(unchecked, given, committed)
 	maps.Copy(offsets, given)
 
-	o.moveMarks(offsets, committed)
-	return nil
+	return o.moveMarks(offsets, committed), nil
 }
 
-// moveMarks has the claims open at the offsets, and records those in o.starts.
-// Each offset keeps the metadata of the partition's commit.
+// moveMarks has the claims open at the offsets, and returns those. Each keeps
+// the metadata of the partition's commit.
 func (o *ownership) moveMarks(
 	offsets map[strategy.TopicPartition]int64, committed map[strategy.TopicPartition]callbacks.Offset,
-) {
-	o.starts = map[strategy.TopicPartition]callbacks.Offset{}
+) map[strategy.TopicPartition]callbacks.Offset {
+	starts := map[strategy.TopicPartition]callbacks.Offset{}
 	moved := false
 	for p, offset := range offsets {
 		found, ok := committed[p]
-		o.starts[p] = callbacks.Offset{Offset: offset, Metadata: found.Metadata}
+		starts[p] = callbacks.Offset{Offset: offset, Metadata: found.Metadata}
 		if ok && found.Offset == offset {
 			// moveTo would make Sarama commit the unchanged offset later, which
 			// could undo a transaction's commit. MarkOffset does nothing if
@@ -77,7 +76,7 @@ func (o *ownership) moveMarks(
 			o.session.MarkOffset(p.Topic, p.Partition, offset, found.Metadata)
 			continue
 		}
-		o.marks.moveTo(p, o.starts[p])
+		o.marks.moveTo(p, starts[p])
 		moved = true
 	}
 
@@ -86,6 +85,7 @@ func (o *ownership) moveMarks(
 	if moved && o.config.Consumer.Offsets.AutoCommit.Enable {
 		commitWithin(o.session, o.config.Consumer.Group.Session.Timeout/10)
 	}
+	return starts
 }
 
 // findStarts looks up the offsets of a start, such as the log's end, and adds
@@ -194,13 +194,6 @@ func (b brokers) withLeaders(partitions []strategy.TopicPartition) []strategy.To
 	})
 }
 
-// isAtStart reports whether a partition's mark is still the start from
-// OnAssign.
-func (o *ownership) isAtStart(p strategy.TopicPartition) bool {
-	start, set := o.starts[p]
-	return set && start.Offset == o.marks.markOf(p.Topic, p.Partition).next.Load()
-}
-
 // raise returns the later offset, and warns if that is the log's start.
 func (m *member) raise(p strategy.TopicPartition, start, logStart int64) int64 {
 	if start < logStart {
@@ -213,7 +206,7 @@ func (m *member) raise(p strategy.TopicPartition, start, logStart int64) int64 {
 // An uncheckedStart is a start from OnAssign that may be before the log, as its
 // leader has not responded. Sarama commits it all the same, and another client
 // could then fail or skip the backlog. So if its claim never opens, it is taken
-// back when the session ends, and applied in the member's next session.
+// back when the partition is removed, and applied after the member's next OnAssign.
 type uncheckedStart struct {
 	start  int64
 	commit callbacks.Offset // that it has replaced; its Offset is -1 if there was none
@@ -227,14 +220,14 @@ func commitOf(committed map[strategy.TopicPartition]callbacks.Offset, p strategy
 	return callbacks.Offset{Offset: -1}
 }
 
-// resumeDeferred adds the last session's deferred starts to given, unless
-// OnAssign or another commit has replaced them.
+// resumeDeferred adds the deferred starts to given, unless OnAssign or another
+// commit has replaced them.
 func (o *ownership) resumeDeferred(
 	starts map[strategy.TopicPartition]callbacks.Start, committed map[strategy.TopicPartition]callbacks.Offset,
 	given map[strategy.TopicPartition]int64,
 ) {
 	for p, u := range o.deferred {
-		owned := o.marks.markOf(p.Topic, p.Partition) != nil
+		owned := o.marks.marks.at(p) != nil
 		found := commitOf(committed, p).Offset
 		unchanged := found == u.commit.Offset || found == u.start // taking it back may have failed
 		if owned && unchanged && starts[p].From == callbacks.FromCommitted {
@@ -252,7 +245,6 @@ func (o *ownership) noteUnchecked(
 ) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	o.unchecked = map[strategy.TopicPartition]uncheckedStart{}
 	for _, p := range partitions {
 		o.unchecked[p] = uncheckedStart{given[p], commitOf(committed, p)}
 	}
@@ -264,14 +256,16 @@ func (o *ownership) noteChecked(p strategy.TopicPartition) {
 	delete(o.unchecked, p)
 }
 
-// deferUnchecked takes back the unchecked starts whose claims have never
-// opened, and keeps them for the next session. Sarama's last commit then
+// deferUnchecked takes back the unchecked starts of partitions whose claims have
+// never opened, and keeps them for the next OnAssign. Sarama's last commit then
 // restores the earlier offsets.
-func (o *ownership) deferUnchecked() {
+func (o *ownership) deferUnchecked(parts []strategy.TopicPartitions) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	for p, u := range o.unchecked {
-		if !o.isAtStart(p) { // the handler has chosen another offset, which wins
+	for p := range callbacks.Each(parts) {
+		u, unchecked := o.unchecked[p]
+		delete(o.unchecked, p)
+		if !unchecked || o.marks.marks.at(p).next.Load() != u.start { // an offset that the handler has chosen wins
 			continue
 		}
 

@@ -49,6 +49,7 @@ type assignors struct {
 	list    []*balance.Strategy // in order of preference
 	brokers brokers
 	meter   *meter
+	relays  bool                             // handlers get a relay even without signals
 	current atomic.Pointer[balance.Strategy] // the last that got an assignment; at first list[0]
 	// mayBeReplaced says that the broker may have computed the last assignment.
 	mayBeReplaced atomic.Bool
@@ -60,6 +61,7 @@ func (o *Options) newAssignors(b brokers) (*assignors, error) {
 	config := b.client.Config()
 	cooperative := isCooperative(config)
 	all := &assignors{brokers: b, meter: &meter{recorder: record.From(o.Metrics), log: o.logger(b.group)}}
+	all.relays = cooperative && o.Callbacks != nil
 
 	options := host.AdapterOptions{
 		Labels: o.Labels, Capacity: o.Capacity, UserData: slices.Clone(config.Consumer.Group.Member.UserData),
@@ -162,10 +164,13 @@ func (all *assignors) policy() *edit.Status {
 // assigned notes which strategy has got an assignment. s is nil for a bridged
 // one. led says that this process has computed the assignment.
 func (all *assignors) assigned(s *balance.Strategy, a *sarama.ConsumerGroupMemberAssignment, led bool) {
-	if s == nil {
+	switch {
+	case len(all.list) == 0:
+		return
+	case s == nil:
 		// The adapters share one collector, so this ends all measuring.
 		all.list[0].Host.StandDown()
-	} else {
+	default:
 		all.current.Store(s)
 	}
 
@@ -192,10 +197,10 @@ func subscriptionRack(config *sarama.Config) string {
 }
 
 // bridges returns the configured strategies that a member offers after those of
-// its assignors. It leaves out names that are offered already, as Sarama finds
-// the chosen strategy by its name.
+// its assignors, if it has any. It leaves out names that are offered already, as
+// Sarama finds the chosen strategy by its name.
 func (o *Options) bridges(all *assignors, offered []sarama.BalanceStrategy) (list []bridge) {
-	if !o.Bridge {
+	if !o.Bridge && len(o.Assignors) > 0 {
 		return nil
 	}
 
@@ -274,6 +279,7 @@ type memberBridge struct {
 }
 
 func (b *memberBridge) SubscriptionUserData(topics []string) ([]byte, error) {
+	b.offers.beforeJoin(b)
 	if data, ok := b.ownData(topics); ok {
 		return data, nil
 	}
@@ -285,8 +291,15 @@ func (b *memberBridge) SubscriptionUserData(topics []string) ([]byte, error) {
 
 func (b *memberBridge) OnAssignment(a *sarama.ConsumerGroupMemberAssignment, generation int32) {
 	b.received = a.UserData
-	b.offers.synced(generation)
 	b.notify(a, generation)
+	b.offers.synced(a, generation)
+
+	// After a failed SyncGroup, Sarama gives its cooperative strategy the new
+	// generation, but does not recognise the strategy inside a bridge. Java before
+	// 3.4 would reassign the partitions of a member with an old generation.
+	if b.Name() == sarama.CooperativeStickyBalanceStrategyName {
+		b.offers.redate = func(generation int32) { b.notify(a, generation) }
+	}
 }
 
 // A sharedBridge is the bridge of all members of an attachment.

@@ -78,7 +78,7 @@ func TestCooperativeGroupAppliesAnEdit(t *testing.T) {
 		p.write(silverFirst)
 
 		r.await(assignment{"a": {1}, "b": {0}}, a, b)
-		a.expectSteps("setup cleanup setup")
+		a.expectSteps(map[bool]string{false: "setup", true: "setup cleanup setup"}[r.attached])
 		b.expectSteps("setup")
 	})
 }

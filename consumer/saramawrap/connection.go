@@ -1,0 +1,108 @@
+package saramawrap
+
+import (
+	"cmp"
+	"sync"
+	"time"
+
+	"github.com/IBM/sarama"
+)
+
+// A connection is the one that the constructors' group has to its coordinator.
+// Sarama would share it with fetches, and a broker serves one request of a
+// connection at a time. So a waiting JoinGroup would stop that broker's
+// partitions, and a waiting fetch would delay each heartbeat and commit.
+//
+// It is safe for concurrent use.
+type connection struct {
+	// joins is locked while a member with a running session joins again. The
+	// wrapper's requests lock it for reading; see [brokers.connect].
+	joins sync.RWMutex
+
+	mu      sync.Mutex
+	current *sarama.Broker
+	// retired stays open until the next replacement, because Sarama's commits
+	// use it until a response tells them of the new coordinator.
+	retired *sarama.Broker
+	used    time.Time
+	closed  bool
+}
+
+// to returns the connection to the coordinator at addr.
+func (c *connection) to(addr string, config *sarama.Config) (*sarama.Broker, error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.closed {
+		return nil, sarama.ErrClosedClient
+	}
+
+	if c.current == nil || c.current.Addr() != addr {
+		c.replaceLocked(sarama.NewBroker(addr))
+	}
+	c.used = time.Now()
+	_ = c.current.Open(config) // it is open, unless an error has closed it; the request reports a failure
+	return c.current, nil
+}
+
+func (c *connection) replaceLocked(next *sarama.Broker) {
+	if c.retired != nil {
+		go c.retired.Close() // Close waits for a request that hangs
+	}
+	c.current, c.retired = next, c.current
+}
+
+// dropIfIdle gives up a connection that has been unused for the limit. The
+// broker may have closed it, and Sarama does not repeat a join that fails.
+func (c *connection) dropIfIdle(limit time.Duration) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if time.Since(c.used) > limit {
+		c.replaceLocked(nil)
+	}
+}
+
+func (c *connection) close() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.closed = true
+	c.replaceLocked(nil)
+	c.replaceLocked(nil)
+}
+
+// connect returns a connection for one request to the coordinator. During a
+// cooperative join, that is a temporary one, because the join can occupy the
+// group's own for the whole rebalance timeout. The caller calls done.
+func (b brokers) connect() (_ *sarama.Broker, done func(), _ error) {
+	done = func() {}
+	if b.own != nil {
+		if !b.own.joins.TryRLock() {
+			return b.dial("")
+		}
+		done = b.own.joins.RUnlock
+	}
+
+	coordinator, err := b.client.Coordinator(b.group)
+	return coordinator, done, err
+}
+
+// dial opens a temporary connection to the coordinator, which done closes. An
+// empty clientID stands for the configured one.
+func (b brokers) dial(clientID string) (_ *sarama.Broker, done func(), _ error) {
+	coordinator, err := b.client.Coordinator(b.group)
+	if err != nil {
+		return nil, func() {}, err
+	}
+
+	config := withOwnMetrics(b.client.Config())
+	config.ClientID = cmp.Or(clientID, config.ClientID)
+	broker := sarama.NewBroker(coordinator.Addr())
+	return broker, func() { go broker.Close() }, broker.Open(config)
+}
+
+// withOwnMetrics returns a copy of config for connections that close before the
+// application's. Closing a connection unregisters the metrics that it shares.
+func withOwnMetrics(config *sarama.Config) *sarama.Config {
+	own := new(*config)
+	own.MetricRegistry = sarama.NewConfig().MetricRegistry
+	return own
+}

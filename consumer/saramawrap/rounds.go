@@ -1,0 +1,140 @@
+package saramawrap
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/IBM/sarama"
+
+	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/consumer/internal/wait"
+	"github.com/assignkit/assignkit/internal/group/protocol"
+	"github.com/assignkit/assignkit/internal/guard"
+	"github.com/assignkit/assignkit/internal/partitionlist"
+)
+
+// A round is one JoinGroup and SyncGroup of all members. A cooperative move takes
+// two: the first revokes the partition, and the second gives it to its new owner.
+// This file starts a round, and waits for one.
+
+// awaitRound sends heartbeats until a round has begun. They become rarer as time
+// passes, so that they add at most a tenth to the wait.
+func (b brokers) awaitRound(ctx context.Context, member callbacks.Event) error {
+	for began := time.Now(); ; {
+		_, err := ask(ctx, b, func(coordinator *sarama.Broker) (any, error) {
+			return nil, b.heartbeat(coordinator, member)
+		})
+		switch {
+		case errors.Is(err, sarama.ErrRebalanceInProgress):
+			return nil
+		case err != nil:
+			return err
+		case !wait.Sleep(ctx, max(20*time.Millisecond, time.Since(began)/10)):
+			return context.Cause(ctx)
+		}
+	}
+}
+
+// awaitSecondRound reports whether a second round has begun, for which a member
+// without partitions must join again. Sarama would hear of that round only at its
+// next heartbeat, and the revoked partitions have no owner until then. After a
+// failure or the session timeout, it leaves the round to Sarama.
+func (b brokers) awaitSecondRound(ctx context.Context, member callbacks.Event) bool {
+	ctx, cancel := context.WithTimeout(ctx, b.client.Config().Consumer.Group.Session.Timeout)
+	defer cancel()
+	return b.isRoundDue(ctx) && b.awaitRound(ctx, member) == nil
+}
+
+// isRoundDue reports whether a round has begun, or a member has lost a partition
+// that it owned. Every client then starts one. The group's description shows
+// that, whichever client leads.
+func (b brokers) isRoundDue(ctx context.Context) bool {
+	ctx, cancel := context.WithTimeout(ctx, b.client.Config().Consumer.Group.Session.Timeout/10)
+	defer cancel()
+
+	// Heartbeats must not wait behind the description of a large group.
+	group, err := guard.Await(ctx, func() (*sarama.GroupDescription, error) {
+		coordinator, done, err := b.dial("")
+		defer done()
+		if err != nil {
+			return nil, err
+		}
+		return b.describe(coordinator)
+	})
+	if err != nil {
+		return false
+	}
+
+	var members []protocol.JoinMember
+	for id, m := range group.Members {
+		members = append(members, protocol.JoinMember{ID: id, Metadata: m.MemberMetadata})
+	}
+	for _, m := range protocol.DecodeRawJoin(group.Protocol, members).Members {
+		// A malformed assignment has no partitions, and its member joins again.
+		assigned, _ := protocol.DecodeAssignment(group.Members[m.ID].MemberAssignment)
+		if len(partitionlist.Difference(m.Owned, assigned.Partitions)) > 0 {
+			return true
+		}
+	}
+	return group.State == "PreparingRebalance"
+}
+
+// sendGuest starts a round for a member that must keep its session. Sarama has no
+// call for that. So a guest without topics joins the group, and leaves once the
+// round has begun. The caller keeps its own member from joining meanwhile, so the
+// round cannot end with the guest in it.
+func (m *member) sendGuest(
+	ctx context.Context, host callbacks.Event, offered []sarama.BalanceStrategy, reason string,
+) error {
+	config := m.brokers.client.Config()
+	settings := &config.Consumer.Group
+	ctx, cancel := context.WithTimeout(ctx, settings.Session.Timeout/2)
+	defer cancel()
+
+	join := sarama.NewJoinGroupRequest(config.Version)
+	join.GroupId, join.ProtocolType = m.brokers.group, "consumer"
+	join.SessionTimeout = int32(settings.Session.Timeout.Milliseconds())
+	join.RebalanceTimeout = int32(settings.Rebalance.Timeout.Milliseconds())
+	join.Reason = new(fmt.Sprintf("%v: %.200s", errAsked, reason)) // a broker refuses a long one
+	for _, s := range offered {
+		if err := join.AddGroupProtocolMetadata(s.Name(), &sarama.ConsumerGroupMemberMetadata{}); err != nil {
+			return err
+		}
+	}
+
+	guest, done, err := m.brokers.dial(protocol.GuestClientID)
+	defer done()
+	if err != nil {
+		return err
+	}
+
+	// The first join only gets a member ID. No round ends until that member has
+	// joined or left, so a shutdown must not drop the response.
+	first, stop := context.WithTimeout(context.Background(), settings.Session.Timeout/2)
+	defer stop()
+	named, err := guard.Await(first, func() (*sarama.JoinGroupResponse, error) { return guest.JoinGroup(join) })
+	if err != nil {
+		return err
+	}
+	if named.MemberId != "" {
+		defer m.leave(named.MemberId, settings.Session.Timeout/4)
+	}
+	if named.Err != sarama.ErrMemberIdRequired {
+		return named.Err
+	}
+
+	// The second join has no response until the guest leaves, unless it fails.
+	ctx, refuse := context.WithCancelCause(ctx)
+	defer refuse(nil)
+	join.MemberId = named.MemberId
+	go func() {
+		response, err := guest.JoinGroup(join)
+		if err == nil {
+			err = response.Err
+		}
+		refuse(err)
+	}()
+	return m.brokers.awaitRound(ctx, host)
+}
