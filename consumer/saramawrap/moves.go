@@ -14,6 +14,7 @@ import (
 
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer/internal/wait"
+	"github.com/assignkit/assignkit/internal/guard"
 	"github.com/assignkit/assignkit/internal/partitionlist"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -302,19 +303,27 @@ func (m *moves) catchUp() (advanced bool) {
 	joining := m.joining
 	m.mu.Unlock()
 
-	s := &m.hooks.session
-	b := s.member.brokers
-	advanced = joining && b.instanceID() == nil && b.beatOnce(s.member.event(s.raw)) == sarama.ErrIllegalGeneration
-	if advanced {
-		s.member.generation.Add(1)
+	g := m.hooks.group
+	if !joining || g.brokers.instanceID() != nil {
+		return false
 	}
-	return advanced
+
+	ctx, cancel := context.WithTimeout(context.Background(), g.sessionTimeout()/4)
+	defer cancel()
+	last := g.event(m.hooks.session.raw)
+	code, _ := guard.Await(ctx, func() (sarama.KError, error) { return g.brokers.beatOnce(last), nil })
+	if code == sarama.ErrIllegalGeneration {
+		g.generation.Add(1)
+	}
+	return code == sarama.ErrIllegalGeneration
 }
 
 // end follows the session's claims. It returns the partitions that are left to
 // remove, and the time for [removal.revokedAt].
 func (m *moves) end() ([]strategy.TopicPartitions, time.Time) {
-	m.catchUp()
+	if m.hooks.session.ownership != nil {
+		m.catchUp()
+	}
 
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -1,0 +1,69 @@
+package saramawrap_test
+
+import (
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/IBM/sarama"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
+	"github.com/assignkit/assignkit/internal/testkit/faultnet"
+)
+
+func TestCoordinatorsConnectionCarriesNoFetches(t *testing.T) {
+	r := newRig(t, 1, 1)
+	var proxy *faultnet.Proxy
+	a := r.start("a", setup{adjust: func(c *sarama.Config) { proxy = faultnet.Through(c) }})
+	a.WaitRecords(1)
+	a.stop()
+
+	fetches := map[int]bool{}
+	for _, request := range proxy.Sent(time.Time{}) {
+		fetches[request.Link] = fetches[request.Link] || request.Key() == kmsg.Fetch.Int16()
+	}
+	for _, request := range proxy.Sent(time.Time{}) {
+		switch key := kmsg.Key(request.Key()); key {
+		case kmsg.JoinGroup, kmsg.Heartbeat, kmsg.OffsetCommit:
+			if fetches[request.Link] {
+				t.Fatalf("%s shares a connection with fetches, want one of its own", key.Name())
+			}
+		}
+	}
+}
+
+// Sarama's commits keep the old coordinator's connection for a while.
+func TestMovingCoordinatorCostsNoError(t *testing.T) {
+	t.Parallel()
+	r := startRig(t, 3, 1, 0)
+	var beats atomic.Int32
+	s := through(setup{}, func(x *faultnet.Exchange) {
+		if x.Request.Key() == kmsg.Heartbeat.Int16() && x.Forward().(*kmsg.HeartbeatResponse).ErrorCode == 0 {
+			beats.Add(1)
+		}
+	})
+	a := r.start("a", adjusted(s, func(c *sarama.Config) { c.Consumer.Return.Errors = true }))
+	r.settle(a)
+
+	for moves := 1; moves <= 4; moves++ {
+		fake := r.cluster.Fake()
+		for old := fake.CoordinatorFor(r.name); fake.CoordinatorFor(r.name) == old; {
+			fake.RehashCoordinators()
+		}
+		before := beats.Load()
+		embeddedtest.Eventually(t, "the new coordinator gets a heartbeat", func() bool { return beats.Load() > before+1 })
+
+		embeddedtest.Produce(t, r.cluster, r.name, 0, 1)
+		a.WaitRecords(moves)
+		embeddedtest.Eventually(t, "the record is committed", func() bool {
+			(*a.session.Load()).Commit()
+			return r.committed(0).Offset == int64(moves)
+		})
+	}
+
+	a.expectSteps("assign setup")
+	if len(a.group.Errors()) > 0 {
+		t.Errorf("got %v, want no error", <-a.group.Errors())
+	}
+}
