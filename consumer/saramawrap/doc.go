@@ -14,12 +14,19 @@
 // # Assignors
 //
 // The strategies in config decide whether the group is eager or cooperative, and
-// never an assignor. The wrapper ends a session to apply an edited policy, new
+// never an assignor. The wrapper starts a rebalance to apply an edited policy, new
 // signal values, an assignor that works again, a static member's new labels or
-// [Group.Rejoin]. Consume then returns nil. If the handler has not finished
-// within Rebalance.Timeout, the member leaves the group, even a static one, and
-// OnLost follows. An attachment cannot end a session without partitions, so such a
-// member leaves, and joins again.
+// [Group.Rejoin].
+//
+// In a cooperative group, the session goes on. A guest without topics joins the
+// group, and leaves once the rebalance has begun. The broker logs it with the
+// client ID "assignkit-guest", and no assignor sees it.
+//
+// The wrapper ends the session instead in an eager group, under an attachment, or
+// if the guest cannot join, as in a full group. Consume then returns nil. If the
+// handler has not finished within Rebalance.Timeout, the member leaves the group,
+// even a static one, and OnLost follows. An attachment cannot end a session
+// without partitions, so such a member leaves, and joins again.
 //
 // An assignor sees the group as under any other host, with the exceptions in
 // docs/assign/use-in-other-clients.md. Unless it makes its own user data, it gets
@@ -36,18 +43,18 @@
 // that fails too, it computes no assignment, and joins again. Under an
 // attachment, the library gets that error from Consume.
 //
-// If an assignor uses signals, a claim's channel holds only about twice as many
-// records as the handler takes at a time. A slow handler thus finds it closed
-// soon after the session's end. A partition that a cooperative rebalance revokes
-// still delivers Sarama's whole buffer.
+// If an assignor uses signals, or a cooperative group has callbacks, a claim's
+// channel holds only about twice as many records as the handler takes at a time. A
+// slow handler thus finds it closed soon after a revocation or the session's end.
+// Under an attachment, a revoked claim still delivers Sarama's whole buffer.
 //
 // # Offsets under OffsetNewest
 //
-// An eager group commits where partitions without a commit have started, once
+// The wrapper commits where partitions without a commit have started, once
 // the program shows that it resumes; docs/migrate/from-sarama.md lists the signs.
 // A restart then skips no records. A member that neither marks nor fails stores
-// its starts when its session ends. The same page says which partitions count as
-// added, and are read from their beginning.
+// its starts when it gives the partitions up. The same page says which partitions
+// count as added, and are read from their beginning.
 //
 // A commit that retention has passed resumes at the log's start, and so does
 // such an offset that Setup chooses. A claim cannot seek, so the session ends
@@ -55,28 +62,42 @@
 // has the records. The other claims get Rebalance.Timeout to return, as after an
 // edit.
 //
-// In a cooperative group, these offsets behave as in Sarama. Only Wrap sets
-// starts there, for the claims that Setup sees.
+// In a cooperative group, an attachment only sets starts for the claims that Setup
+// sees.
 //
 // # Callbacks
 //
-// Callbacks need an eager group, in which each rebalance ends the session.
-// In each session that has partitions, OnAssign runs before Setup, and OnRevoke or
-// OnLost after Cleanup. OnRevoke runs only if the coordinator then confirms that
-// the member owns them. Of the guarantees of package callbacks, these differ:
+// OnAssign runs before Setup, with the session's first partitions. OnRevoke or
+// OnLost runs after Cleanup, with its last. In an eager group, each rebalance ends
+// the session, so those are all calls.
 //
-//   - 1. OnLost runs only after the claims and Cleanup have returned. The
-//     partitions of a deleted topic get OnRevoke.
+// In a cooperative group, the session outlasts a rebalance, and the callbacks get
+// only the partitions that move. OnRevoke runs once the revoked claims have
+// returned, and before the member joins again. OnAssign runs before the new claims
+// open. The other claims go on meanwhile. An attachment cannot hold claims back,
+// so it refuses callbacks in a cooperative group.
+//
+// Sarama does not promise the order of calls on which that relies. If a version
+// opens a claim before OnAssign, or ignores its start, the handler does not get
+// the claim. Consume then returns an error that names the version.
+//
+// OnRevoke runs only if the coordinator confirms that the member owns the
+// partitions. Of the guarantees of package callbacks, these differ:
+//
+//   - 1. OnLost runs only after the claims have returned. The partitions of a
+//     deleted topic get OnRevoke.
 //   - 2. A shutdown does not end a callback's context, and a loss ends only that
 //     of OnRevoke.
 //   - 3. Errors of OnRevoke and OnLost go to the logger. A panic in ConsumeClaim
 //     ends the process, as in Sarama. One in Setup or Cleanup leads to OnLost,
 //     and then leaves Consume.
-//   - 4. No partition is retained in a rebalance.
 //   - 6. Every session has its callbacks, even if no partition moves. If OnAssign
-//     fails, the handler is not called, and Consume returns the error. After
-//     ErrMisconfigured, the member leaves, and Consume does not join again.
-//   - 7. Nothing bounds a claim that does not return.
+//     fails, its partitions deliver nothing, the session ends, and Consume returns
+//     the error. After ErrMisconfigured, the member leaves, and Consume does not
+//     join again.
+//   - 7. Nothing bounds a claim that does not return. If a revoked one outlasts
+//     Rebalance.Timeout, Sarama ends the session, and all its partitions get
+//     OnLost.
 //
 // OnPrepare is not called. An Assignment has no SeekFunc, TopicIDs or ClusterID.
 // OnReset is refused, and so is package sqlstate.
@@ -85,11 +106,12 @@
 //
 //   - OnAssign fails after Rebalance.Timeout less a heartbeat interval, 57 s by
 //     default. A shutdown waits for it.
-//   - In a rebalance, the handler and OnRevoke share that time, less
-//     MaxWaitTime.
+//   - In a rebalance, the handler and OnRevoke share that time. An eager
+//     group has MaxWaitTime less. In a cooperative one, OnRevoke also waits for
+//     an earlier OnAssign.
 //   - Before OnRevoke, the wrapper waits up to a tenth of the session timeout
 //     for Sarama to commit the marks.
-//   - If the coordinator is unavailable after Cleanup, the wrapper waits 15 s
+//   - If the coordinator is unavailable before OnRevoke, the wrapper waits 15 s
 //     for a new one, and then calls OnLost. It does not wait once Consume is
 //     cancelled or Close is called. An attachment cannot see those calls after
 //     the session's end, so call [Attachment.Close] before them.
@@ -97,24 +119,36 @@
 // # Starts
 //
 // A start that OnAssign sets becomes Sarama's mark. With AutoCommit, it is
-// committed before Setup, so that it cannot undo a transaction's commit later.
+// committed before the claim opens, so that it cannot undo a transaction's commit.
 // A start before the log moves to the log's start, with a warning. After the
 // log's end, Sarama reads from Offsets.Initial. With OffsetOldest, it then
 // ignores marks below the start.
 //
 // If a partition has no leader, a FromOffset start holds up no other partition.
 // Should it then prove to be before the log, the session ends once. If the
-// session ends first, the wrapper puts the earlier commit back, and applies the
-// start in this member's next session. Should the member crash meanwhile, the
-// unchecked start can stay committed. Other starts need the leader, so the
-// whole session waits for it.
+// partition is revoked first, the wrapper puts the earlier commit back, and
+// applies the start if this member gets the partition next. Should the member
+// crash meanwhile, the unchecked start can stay committed. Other starts need the
+// leader, so all partitions of that OnAssign wait for it.
 //
 // # Costs
 //
-// Records go from Sarama straight to the handler, unless an assignor uses
-// signals. A goroutine then passes each record on; docs/reference/benchmarks.md
-// has its cost. With callbacks or OffsetNewest, the wrapper sees each mark,
-// without a lock or an allocation.
+// Records go from Sarama straight to the handler, unless an assignor uses signals
+// or a cooperative group has callbacks. A goroutine then passes each record on;
+// docs/reference/benchmarks.md has its cost. With callbacks or OffsetNewest, the
+// wrapper sees each mark, without a lock or an allocation.
+//
+// The constructors' group has one more connection than Sarama's. It leads to the
+// coordinator and carries no fetches, so that a join holds up no partition.
+//
+// In a cooperative group, the wrapper adds these requests:
+//
+//   - DescribeGroups, on a temporary connection, if a session begins without
+//     partitions. If another member must give partitions up, frequent Heartbeats
+//     follow until the second round begins, for at most the session timeout. The
+//     member then joins that round at once. Setup waits meanwhile.
+//   - A Heartbeat after a join that has failed, to learn the generation.
+//   - During a join, each request of the wrapper gets a temporary connection.
 //
 // With Assignors, it adds these requests:
 //
@@ -122,7 +156,9 @@
 //     follower sends it too, with FindCoordinator and Metadata.
 //   - A second JoinGroup and SyncGroup at a static follower's start. They do
 //     not rebalance the group.
-//   - A Heartbeat before a follower joins again outside a rebalance.
+//   - A Heartbeat before an eager follower joins again outside a rebalance.
+//   - For a guest, two JoinGroups on a temporary connection, Heartbeats until the
+//     rebalance has begun, and LeaveGroup.
 //   - For lag or rate, ListOffsets and OffsetFetch on the leader, at each
 //     Signals.Interval and in each rebalance. These have connections of their own.
 //   - With Metrics, DescribeGroups on a follower whose assignment has no user
@@ -131,15 +167,15 @@
 //
 // With Callbacks, it adds these:
 //
-//   - OffsetFetch and Heartbeat once in each session, and twice if it ends
-//     outside a rebalance.
+//   - OffsetFetch before OnAssign, and a Heartbeat before OnRevoke. Outside a
+//     round of a rebalance, OffsetFetch and a second Heartbeat follow that.
 //   - A Heartbeat at each heartbeat interval during OnRevoke.
-//   - ListOffsets in each session that has starts, and OffsetCommit if a start
+//   - ListOffsets after an OnAssign that sets starts, and OffsetCommit if a start
 //     differs from the commit.
 //
 // Under OffsetNewest, it adds these:
 //
-//   - While a start is not stored, OffsetFetch at a session's end, at a
+//   - While a start is not stored, OffsetFetch at a revocation, at a
 //     failure, and at a topic's first mark. Without AutoCommit, the Commit after
 //     a partition's first mark takes the place of the last.
 //   - OffsetCommit, whenever it stores starts.
@@ -147,8 +183,8 @@
 //     claimed partition. ListOffsets follows if a partition may be added.
 //   - OffsetFetch for each claim whose offset is out of range.
 //
-// After an offset was before the log, each session sends OffsetFetch and
-// ListOffsets, until one finds no such offset.
+// After an offset was before the log, OffsetFetch and ListOffsets precede all new
+// claims, until they find no such offset.
 //
 // # Where the wrapper does worse than Sarama
 //

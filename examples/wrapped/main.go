@@ -53,10 +53,15 @@ func consume(ctx context.Context, assignor strategy.Assignor) error {
 	cluster := kfake.MustCluster(kfake.SeedTopics(3, "orders")) // stands in for Kafka
 	defer cluster.Close()
 
+	config := sarama.NewConfig()
+	config.Consumer.Group.Rebalance.GroupStrategies = []sarama.BalanceStrategy{
+		sarama.NewBalanceStrategyCooperativeSticky(),
+	}
+
 	fmt.Println("joining with", assignor.Name())
 	wrapper := options(assignor)
 	wrapper.Callbacks = callbacks.Chain(wrapper.Callbacks, tallies)
-	group, err := wrapper.NewConsumerGroup(cluster.ListenAddrs(), "billing", sarama.NewConfig())
+	group, err := wrapper.NewConsumerGroup(cluster.ListenAddrs(), "billing", config)
 	if err != nil {
 		return err
 	}
