@@ -14,7 +14,6 @@ import (
 
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer/internal/wait"
-	"github.com/assignkit/assignkit/internal/guard"
 	"github.com/assignkit/assignkit/internal/partitionlist"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -271,7 +270,10 @@ func (m *moves) finish(p strategy.TopicPartition) (revoked bool) {
 // has reached a new generation without an assignment.
 func (m *moves) beforeJoin() (advanced bool) {
 	s := &m.hooks.session
-	advanced = m.catchUp()
+	advanced = m.mayLag() && s.member.brokers.beatOnce(s.member.event(s.raw)) == sarama.ErrIllegalGeneration
+	if advanced {
+		s.member.generation.Add(1)
+	}
 
 	m.mu.Lock()
 	first := !m.joining
@@ -293,40 +295,27 @@ func (m *moves) beforeJoin() (advanced bool) {
 	return advanced
 }
 
-// catchUp follows a join that has got no assignment, as after a failed
-// SyncGroup. The join may have reached the next generation, which Sarama does
-// not reveal. The member still has its partitions there, because the join has
-// listed them. Only a static member can be in a generation that it has not
-// joined, so that one keeps its old generation.
-func (m *moves) catchUp() (advanced bool) {
+func (m *moves) isJoining() bool {
 	m.mu.Lock()
-	joining := m.joining
-	m.mu.Unlock()
-
-	g := m.hooks.group
-	if !joining || g.brokers.instanceID() != nil {
-		return false
-	}
-
-	ctx, cancel := context.WithTimeout(context.Background(), g.sessionTimeout()/4)
-	defer cancel()
-	last := g.event(m.hooks.session.raw)
-	code, _ := guard.Await(ctx, func() (sarama.KError, error) { return g.brokers.beatOnce(last), nil })
-	if code == sarama.ErrIllegalGeneration {
-		g.generation.Add(1)
-	}
-	return code == sarama.ErrIllegalGeneration
+	defer m.mu.Unlock()
+	return m.joining
 }
 
+// mayLag reports whether the member may be in the generation after the one that
+// it knows. Its last join has then got no assignment, as after a failed SyncGroup,
+// and Sarama does not reveal how far that join has come. The member still has its
+// partitions there, because the join has listed them. That is not sure for a static
+// member, which stays in generations that it has not joined.
+func (m *moves) mayLag() bool { return m.isJoining() && m.hooks.group.brokers.instanceID() == nil }
+
 // end follows the session's claims. It returns the partitions that are left to
-// remove, and the time for [removal.revokedAt].
-func (m *moves) end() ([]strategy.TopicPartitions, time.Time) {
-	if m.hooks.session.ownership != nil {
-		m.catchUp()
-	}
+// remove, and the circumstances.
+func (m *moves) end() ([]strategy.TopicPartitions, removal) {
+	r := removal{running: m.hooks.running, mayLag: m.mayLag()}
 
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.endJoinLocked()
-	return partitionlist.Union(nil, slices.Collect(maps.Keys(m.held))), m.revokedAt
+	r.revokedAt = m.revokedAt
+	return partitionlist.Union(nil, slices.Collect(maps.Keys(m.held))), r
 }

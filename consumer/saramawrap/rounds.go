@@ -29,7 +29,7 @@ func (b brokers) awaitRound(ctx context.Context, member callbacks.Event) error {
 		switch {
 		case errors.Is(err, sarama.ErrRebalanceInProgress):
 			return nil
-		case err != nil:
+		case err != nil && !isUnavailable(err):
 			return err
 		case !wait.Sleep(ctx, max(20*time.Millisecond, time.Since(began)/10)):
 			return context.Cause(ctx)
