@@ -3,9 +3,11 @@ package saramawrap
 import (
 	"cmp"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/IBM/sarama"
+	"github.com/rcrowley/go-metrics"
 )
 
 // A connection is the one that the constructors' group has to its coordinator.
@@ -19,6 +21,9 @@ type connection struct {
 	// wrapper's requests lock it for reading; see [brokers.connect].
 	joins sync.RWMutex
 
+	config  *sarama.Config
+	metrics *sharedMetrics
+
 	mu      sync.Mutex
 	current *sarama.Broker
 	// retired stays open until the next replacement, because Sarama's commits
@@ -28,8 +33,29 @@ type connection struct {
 	closed  bool
 }
 
+// sharedMetrics is the client's registry. Closing a connection would unregister
+// the metrics that the client's other connections still use.
+type sharedMetrics struct {
+	metrics.Registry
+	unused atomic.Bool // the client is closing too
+}
+
+func (m *sharedMetrics) Unregister(name string) {
+	if m.unused.Load() {
+		m.Registry.Unregister(name)
+	}
+}
+
+func newConnection(config *sarama.Config) *connection {
+	c := &connection{config: new(*config), metrics: &sharedMetrics{Registry: config.MetricRegistry}}
+	if config.MetricRegistry != nil {
+		c.config.MetricRegistry = c.metrics
+	}
+	return c
+}
+
 // to returns the connection to the coordinator at addr.
-func (c *connection) to(addr string, config *sarama.Config) (*sarama.Broker, error) {
+func (c *connection) to(addr string) (*sarama.Broker, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.closed {
@@ -40,7 +66,7 @@ func (c *connection) to(addr string, config *sarama.Config) (*sarama.Broker, err
 		c.replaceLocked(sarama.NewBroker(addr))
 	}
 	c.used = time.Now()
-	_ = c.current.Open(config) // it is open, unless an error has closed it; the request reports a failure
+	_ = c.current.Open(c.config) // it is open, unless an error has closed it; the request reports a failure
 	return c.current, nil
 }
 
@@ -61,7 +87,9 @@ func (c *connection) dropIfIdle(limit time.Duration) {
 	}
 }
 
-func (c *connection) close() {
+// close closes the connection for good. withClient says that the client closes too.
+func (c *connection) close(withClient bool) {
+	c.metrics.unused.Store(withClient)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.closed = true

@@ -8,6 +8,7 @@ import (
 	"github.com/IBM/sarama"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/assignkit/assignkit/consumer/saramawrap"
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 	"github.com/assignkit/assignkit/internal/testkit/faultnet"
 )
@@ -52,7 +53,7 @@ func TestMovingCoordinatorCostsNoError(t *testing.T) {
 			fake.RehashCoordinators()
 		}
 		before := beats.Load()
-		embeddedtest.Eventually(t, "the new coordinator gets a heartbeat", func() bool { return beats.Load() > before+1 })
+		embeddedtest.Eventually(t, "heartbeats reach the coordinator", func() bool { return beats.Load() > before+1 })
 
 		embeddedtest.Produce(t, r.cluster, r.name, 0, 1)
 		a.WaitRecords(moves)
@@ -65,5 +66,29 @@ func TestMovingCoordinatorCostsNoError(t *testing.T) {
 	a.expectSteps("assign setup")
 	if len(a.group.Errors()) > 0 {
 		t.Errorf("got %v, want no error", <-a.group.Errors())
+	}
+}
+
+func TestClosingTheGroupKeepsTheMetricsOfItsClient(t *testing.T) {
+	r := newRig(t, 1, 1)
+	config := r.config()
+	client, err := sarama.NewClient(r.addrs, config)
+	r.must(err)
+	defer client.Close()
+	open := func([]string, string, *sarama.Config) (sarama.ConsumerGroup, error) {
+		return saramawrap.Options{}.NewConsumerGroupFromClient(r.name, client)
+	}
+	a := r.start("a", setup{unwatched: true, open: open})
+	a.WaitRecords(1)
+	own := saramawrap.CoordinatorOf(a.group)
+
+	a.stop()
+	embeddedtest.Eventually(t, "the group's connection closes", func() bool {
+		connected, _ := own.Connected()
+		return !connected
+	})
+
+	if config.MetricRegistry.Get("request-rate") == nil {
+		t.Error("the client's metric request-rate is gone, want it kept")
 	}
 }

@@ -47,3 +47,10 @@ type claiming struct {
 func (s claiming) Claims() map[string][]int32 {
 	return map[string][]int32{s.claim.Topic(): {s.claim.Partition()}}
 }
+
+// CoordinatorOf returns a running group's own connection to its coordinator.
+func CoordinatorOf(wrapped sarama.ConsumerGroup) *sarama.Broker {
+	b := wrapped.(*group).brokers
+	coordinator, _ := b.client.Coordinator(b.group)
+	return coordinator
+}

@@ -126,9 +126,8 @@ func (m *moves) removeLocked() {
 		}
 
 		h, parts := m.hooks, m.revoked
-		slices.SortFunc(parts, strategy.TopicPartition.Compare)
 		r := removal{running: h.running, revokedAt: m.revokedAt, joining: m.joining}
-		m.alone(func() { h.session.remove(h.ctx, strategy.ByTopic(parts), r) })
+		m.alone(func() { h.session.remove(h.ctx, partitionlist.Union(nil, parts), r) })
 		for _, p := range parts {
 			delete(m.held, p)
 		}
@@ -295,10 +294,12 @@ func (m *moves) beforeJoin() (advanced bool) {
 	return advanced
 }
 
-func (m *moves) isJoining() bool {
+// state reports whether a join is running or waiting, and whether a revocation
+// will lead to one.
+func (m *moves) state() (joining, revoking bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return m.joining
+	return m.joining, !m.revokedAt.IsZero()
 }
 
 // mayLag reports whether the member may be in the generation after the one that
@@ -306,7 +307,10 @@ func (m *moves) isJoining() bool {
 // and Sarama does not reveal how far that join has come. The member still has its
 // partitions there, because the join has listed them. That is not sure for a static
 // member, which stays in generations that it has not joined.
-func (m *moves) mayLag() bool { return m.isJoining() && m.hooks.group.brokers.instanceID() == nil }
+func (m *moves) mayLag() bool {
+	joining, _ := m.state()
+	return joining && m.hooks.group.brokers.instanceID() == nil
+}
 
 // end follows the session's claims. It returns the partitions that are left to
 // remove, and the circumstances.

@@ -528,8 +528,8 @@ func TestSeededMoves(t *testing.T) {
 						next := saved[p.Partition].Load()
 						return &next, a.SetStart(p, apitest.FromOffset(next))
 					},
-					Save: func(_ context.Context, _ *callbacks.Revocation, p strategy.TopicPartition, next *int64) error {
-						saved[p.Partition].Store(*next)
+					Save: func(_ context.Context, _ *callbacks.Revocation, p strategy.TopicPartition, n *int64) error {
+						saved[p.Partition].Store(*n)
 						holders[p.Partition].Add(-1)
 						return nil
 					},
@@ -576,4 +576,21 @@ func TestSeededMoves(t *testing.T) {
 			}
 		})
 	}
+}
+
+// The handler fails, which would make the wrapper store the start.
+func TestCooperativeLiveFeedStoresNoStart(t *testing.T) {
+	s := newSeating(t, "a", 5)
+	member := withDefaults(false)
+	member.once = true
+	member.setup = func(session session) error {
+		session.ResetOffset(s.name, 0, sarama.OffsetNewest, "")
+		return nil
+	}
+	a := s.join("a", member)
+
+	a.failures <- errStore
+	s.must(a.Result())
+
+	s.expectCommits(-1)
 }

@@ -125,6 +125,7 @@ func (s *resumingSession) fixStarts(parts []strategy.TopicPartitions) {
 	defer func() {
 		for p := range callbacks.Each(parts) {
 			s.claims.at(p).fixed.Store(true)
+			s.due.Add(-1)
 		}
 	}()
 	if !s.mustCheck.Load() || len(parts) == 0 {

@@ -101,8 +101,9 @@ func TestConstructorsRefuseBadOptions(t *testing.T) {
 func TestAttachRefusesCallbacksInACooperativeGroup(t *testing.T) {
 	config := sarama.NewConfig()
 	cooperatively(setup{}).adjust(config)
+	options := saramawrap.Options{Callbacks: callbacks.Funcs{}}
 
-	_, err := saramawrap.Options{Callbacks: callbacks.Funcs{}}.Attach([]string{embeddedtest.Nobody(t)}, "billing", config)
+	_, err := options.Attach([]string{embeddedtest.Nobody(t)}, "billing", config)
 
 	if want := "cannot hold a cooperative group's new claims"; err == nil || !strings.Contains(err.Error(), want) {
 		t.Errorf("Attach = %v, want an error with %q", err, want)

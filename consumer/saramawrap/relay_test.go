@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"log/slog"
 	"math/rand/v2"
+	"runtime"
+	"slices"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -13,6 +15,8 @@ import (
 
 	"github.com/IBM/sarama"
 
+	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/consumer/internal/process"
 	"github.com/assignkit/assignkit/consumer/saramawrap"
 	"github.com/assignkit/assignkit/internal/kafka/embedded"
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
@@ -161,14 +165,22 @@ func TestRelayGivesASelectNoNilRecord(t *testing.T) {
 	}
 }
 
-// A drainer marks records, and stops after the last one.
+// A drainer marks records from the log's start, and stops after the last one.
 type drainer struct {
 	printer
 	left atomic.Int64
 }
 
-func (*drainer) Setup(session) error   { return nil }
 func (*drainer) Cleanup(session) error { return nil }
+
+func (*drainer) Setup(s session) error {
+	for topic, partitions := range s.Claims() {
+		for _, partition := range partitions {
+			s.MarkOffset(topic, partition, 0, "")
+		}
+	}
+	return nil
+}
 
 func (d *drainer) ConsumeClaim(s session, claim sarama.ConsumerGroupClaim) error {
 	for m := range claim.Messages() {
@@ -180,45 +192,50 @@ func (d *drainer) ConsumeClaim(s session, claim sarama.ConsumerGroupClaim) error
 	return nil
 }
 
-// Each round is a new group that reads a backlog. The time includes the work of
-// the cluster in memory.
+// In each round, each variant reads a backlog as a new cooperative group, under
+// OffsetNewest. The variants take turns, so that they meet the same noise. Their
+// CPU time includes the work of the cluster in memory.
 func BenchmarkBacklog(b *testing.B) {
 	const partitions, records = 4, 250_000
 	topic := embedded.Topic{Name: "orders", Partitions: partitions, Records: []int{records}}
 	cluster := embeddedtest.Start(b, embedded.Options{}, topic)
-	wrapped := func(a strategy.Assignor) opener {
-		options := saramawrap.Options{Assignors: []strategy.Assignor{a}, Logger: slog.New(slog.DiscardHandler)}
+	wrapped := func(a strategy.Assignor, c callbacks.Callbacks) opener {
+		options := saramawrap.Options{Assignors: []strategy.Assignor{a}, Callbacks: c}
+		options.Logger = slog.New(slog.DiscardHandler)
 		return options.NewConsumerGroup
 	}
+	variants := map[string]opener{
+		"Sarama":    sarama.NewConsumerGroup,
+		"assignor":  wrapped(cooperativeSticky, nil),
+		"callbacks": wrapped(cooperativeSticky, callbacks.Funcs{}),
+		"signals":   wrapped(strategy.WithSignals(cooperativeSticky, strategy.SignalLag), nil),
+	}
 
-	groups := 0
-	for _, variant := range []struct {
-		name string
-		open opener
-	}{
-		{name: "Sarama", open: sarama.NewConsumerGroup},
-		{name: "no signals", open: wrapped(cooperativeSticky)},
-		{name: "signals", open: wrapped(strategy.WithSignals(cooperativeSticky, strategy.SignalLag))},
-	} {
-		b.Run(variant.name, func(b *testing.B) {
-			for b.Loop() {
-				groups++
-				config := sarama.NewConfig()
-				config.Consumer.Offsets.Initial = sarama.OffsetOldest
-				config.Consumer.MaxWaitTime = 10 * time.Millisecond
-				group, err := variant.open(cluster.Addrs(), fmt.Sprint("group-", groups), config)
-				if err != nil {
-					b.Fatal(err)
-				}
-
-				ctx, stop := context.WithCancel(b.Context())
-				d := &drainer{printer: printer{stop}}
-				d.left.Store(partitions * records)
-				if err := errors.Join(group.Consume(ctx, []string{topic.Name}, d), group.Close()); err != nil {
-					b.Fatal(err)
-				}
+	times := map[string][]time.Duration{}
+	for b.Loop() {
+		for name, open := range variants {
+			config := sarama.NewConfig()
+			cooperatively(setup{}).adjust(config)
+			config.Consumer.MaxWaitTime = 10 * time.Millisecond
+			group, err := open(cluster.Addrs(), fmt.Sprint(name, len(times[name])), config)
+			if err != nil {
+				b.Fatal(err)
 			}
-			b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(b.N*partitions*records), "ns/record")
-		})
+
+			ctx, stop := context.WithCancel(b.Context())
+			d := &drainer{printer: printer{stop}}
+			d.left.Store(partitions * records)
+			runtime.GC()
+			before := process.CPUTime()
+			if err := errors.Join(group.Consume(ctx, []string{topic.Name}, d), group.Close()); err != nil {
+				b.Fatal(err)
+			}
+			times[name] = append(times[name], process.CPUTime()-before)
+		}
+	}
+
+	for name, list := range times {
+		slices.Sort(list)
+		b.ReportMetric(float64(list[len(list)/2])/(partitions*records), name+"-ns/record")
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/IBM/sarama"
@@ -13,6 +14,7 @@ import (
 	"github.com/assignkit/assignkit/internal/group/protocol"
 	"github.com/assignkit/assignkit/internal/guard"
 	"github.com/assignkit/assignkit/internal/partitionlist"
+	"github.com/assignkit/assignkit/strategy"
 )
 
 // A round is one JoinGroup and SyncGroup of all members. A cooperative move takes
@@ -47,9 +49,9 @@ func (b brokers) awaitSecondRound(ctx context.Context, member callbacks.Event) b
 	return b.isRoundDue(ctx) && b.awaitRound(ctx, member) == nil
 }
 
-// isRoundDue reports whether a round has begun, or a member has lost a partition
-// that it owned. Every client then starts one. The group's description shows
-// that, whichever client leads.
+// isRoundDue reports whether a round has begun, or the leader has withheld a
+// partition, whose owner then starts one. The group's description shows that,
+// whichever client leads.
 func (b brokers) isRoundDue(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, b.client.Config().Consumer.Group.Session.Timeout/10)
 	defer cancel()
@@ -68,17 +70,13 @@ func (b brokers) isRoundDue(ctx context.Context) bool {
 	}
 
 	var members []protocol.JoinMember
-	for id, m := range group.Members {
-		members = append(members, protocol.JoinMember{ID: id, Metadata: m.MemberMetadata})
+	for _, m := range group.Members {
+		members = append(members, protocol.JoinMember{Metadata: m.MemberMetadata, Assignment: m.MemberAssignment})
 	}
-	for _, m := range protocol.DecodeRawJoin(group.Protocol, members).Members {
-		// A malformed assignment has no partitions, and its member joins again.
-		assigned, _ := protocol.DecodeAssignment(group.Members[m.ID].MemberAssignment)
-		if len(partitionlist.Difference(m.Owned, assigned.Partitions)) > 0 {
-			return true
-		}
-	}
-	return group.State == "PreparingRebalance"
+	join := protocol.DecodeRawJoin(group.Protocol, members)
+	assigned := partitionlist.Union(nil, partitionlist.Flatten(join.Assigned))
+	hasLost := func(m strategy.Member) bool { return !partitionlist.ContainsAll(assigned, m.Owned) }
+	return group.State == "PreparingRebalance" || slices.ContainsFunc(join.Members, hasLost)
 }
 
 // sendGuest starts a round for a member that must keep its session. Sarama has no

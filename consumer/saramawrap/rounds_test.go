@@ -1,6 +1,7 @@
 package saramawrap_test
 
 import (
+	"context"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -10,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 	"github.com/assignkit/assignkit/internal/testkit/faultnet"
 )
@@ -119,5 +121,36 @@ func TestRefusedGuestEndsTheSession(t *testing.T) {
 			r.awaitGeneration(before+1, a)
 			embeddedtest.Eventually(t, "a new session", func() bool { return a.steps() == "setup cleanup setup" })
 		})
+	}
+}
+
+func TestRejoinDuringARevocationSendsNoGuest(t *testing.T) {
+	s := newSeating(t, "a", 0)
+	revoking := s.newGate()
+	var member setup
+	member.Callbacks = callbacks.Funcs{OnRevoke: func(context.Context, *callbacks.Revocation) error {
+		revoking.pass()
+		return nil
+	}}
+	var leaves, beats atomic.Int32
+	a := s.join("a", through(member, func(x *faultnet.Exchange) {
+		switch kmsg.Key(x.Request.Key()) {
+		case kmsg.LeaveGroup:
+			leaves.Add(1)
+		case kmsg.Heartbeat:
+			beats.Add(1)
+		}
+	}))
+	s.change("-", a)
+	<-revoking.reached
+
+	s.change("a", a)
+	before := beats.Load()
+	embeddedtest.Eventually(t, "the revocation goes on", func() bool { return beats.Load() > before+5 })
+	revoking.open()
+
+	a.expectLog("assign orders-0", "setup", "revoke orders-0", "assign orders-0")
+	if got := leaves.Load(); got != 1 {
+		t.Errorf("got %d guests, want only that of the first change", got)
 	}
 }

@@ -268,3 +268,13 @@ func TestPrevious(t *testing.T) {
 		}
 	}
 }
+
+func TestDecodeJoinLeavesOutAGuest(t *testing.T) {
+	members := []JoinMember{{ID: GuestClientID + "-1"}, {ID: "billing-2"}}
+
+	j := DecodeJoin("range", members)
+
+	if len(j.Members) != 1 || j.Members[0].ID != "billing-2" || members[0].ID != GuestClientID+"-1" {
+		t.Errorf("got %v from %v, want billing-2 alone, and the input unchanged", j.Members, members)
+	}
+}
