@@ -23,13 +23,13 @@ type connection struct {
 
 	config  *sarama.Config
 	metrics *sharedMetrics
+	paused  atomic.Pointer[time.Time] // when Consume has returned; nil while it runs
 
 	mu      sync.Mutex
 	current *sarama.Broker
 	// retired stays open until the next replacement, because Sarama's commits
 	// use it until a response tells them of the new coordinator.
 	retired *sarama.Broker
-	used    time.Time
 	closed  bool
 }
 
@@ -65,7 +65,6 @@ func (c *connection) to(addr string) (*sarama.Broker, error) {
 	if c.current == nil || c.current.Addr() != addr {
 		c.replaceLocked(sarama.NewBroker(addr))
 	}
-	c.used = time.Now()
 	_ = c.current.Open(c.config) // it is open, unless an error has closed it; the request reports a failure
 	return c.current, nil
 }
@@ -77,14 +76,16 @@ func (c *connection) replaceLocked(next *sarama.Broker) {
 	c.current, c.retired = next, c.current
 }
 
-// dropIfIdle gives up a connection that has been unused for the limit. The
-// broker may have closed it, and Sarama does not repeat a join that fails.
-func (c *connection) dropIfIdle(limit time.Duration) {
+// use precedes a call of Consume, and done follows it. After a pause between two
+// calls, use gives the connection up. A broker or a proxy may have closed it
+// meanwhile, and Sarama does not repeat a join that fails.
+func (c *connection) use() (done func()) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if time.Since(c.used) > limit {
+	if paused := c.paused.Swap(nil); paused != nil && time.Since(*paused) > 100*time.Millisecond {
 		c.replaceLocked(nil)
 	}
+	return func() { c.paused.Store(new(time.Now())) }
 }
 
 // close closes the connection for good. withClient says that the client closes too.

@@ -92,3 +92,23 @@ func TestClosingTheGroupKeepsTheMetricsOfItsClient(t *testing.T) {
 		t.Error("the client's metric request-rate is gone, want it kept")
 	}
 }
+
+func TestConnectionThatClosesBetweenSessionsCostsNoError(t *testing.T) {
+	r := newRig(t, 1, 0)
+	var proxy *faultnet.Proxy
+	var calls atomic.Int32
+	a := r.start("a", setup{
+		adjust: func(c *sarama.Config) { proxy = faultnet.Through(c) },
+		consume: func() {
+			if calls.Add(1) == 2 {
+				proxy.Disconnect()
+				time.Sleep(200 * time.Millisecond) // the application's pause
+			}
+		},
+	})
+	a.waitFor("setup")
+
+	a.interrupt(nil)
+
+	a.expectLog("assign orders-0", "setup", "cleanup", "revoke orders-0", "assign orders-0", "setup")
+}
