@@ -139,7 +139,9 @@
 // wrapper sees each mark, without a lock or an allocation.
 //
 // The constructors' group has one more connection than Sarama's. It leads to the
-// coordinator and carries no fetches, so that a join holds up no partition.
+// coordinator and carries no fetches, so that a join holds up no partition. The
+// other connections of a member without partitions are idle, so leave
+// Net.KeepAlive on if your network drops idle connections.
 //
 // In a cooperative group, the wrapper adds these requests:
 //

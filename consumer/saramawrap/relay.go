@@ -23,7 +23,7 @@ import (
 // own only as far as the handler empties it at a time.
 
 const (
-	// relayTick is how often a relay looks at a handler that is behind.
+	// relayTick is how soon a relay looks again at a handler that is behind.
 	relayTick = 10 * time.Millisecond
 	// leastRelayed keeps a record ready for the handler between two looks.
 	leastRelayed = 2
@@ -91,9 +91,10 @@ func (r *relay) Messages() <-chan *sarama.ConsumerMessage {
 }
 
 // pass sends a record once there is room, and adapts the limit while it waits.
-// It reports false if ctx ends first.
+// It reports false if ctx ends first. It looks less often the longer it waits,
+// because hundreds of slow claims would otherwise keep a processor busy.
 func (r *relay) pass(m *sarama.ConsumerMessage) bool {
-	for r.ctx.Err() == nil {
+	for tick := relayTick; r.ctx.Err() == nil; tick = min(tick*3/2, 10*relayTick) {
 		waiting := len(r.messages)
 		if waiting < r.limit {
 			r.messages <- m
@@ -105,7 +106,7 @@ func (r *relay) pass(m *sarama.ConsumerMessage) bool {
 		if r.limit == cap(r.messages) {
 			full = r.messages
 		}
-		r.timer.Reset(relayTick)
+		r.timer.Reset(tick)
 		select {
 		case full <- m:
 			return true

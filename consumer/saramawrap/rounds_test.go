@@ -154,3 +154,45 @@ func TestRejoinDuringARevocationSendsNoGuest(t *testing.T) {
 		t.Errorf("got %d guests, want only that of the first change", got)
 	}
 }
+
+// The first guest reaches no coordinator that remembers it, as before a failover.
+func TestForgottenRoundIsStartedAgain(t *testing.T) {
+	r := newRig(t, 1, 0)
+	var joins atomic.Int32
+	var pretends atomic.Bool
+	left := r.newGate()
+	s := adjusted(cooperatively(with(cooperativeSticky)), func(c *sarama.Config) {
+		c.Consumer.Group.Session.Timeout = shortSession
+	})
+	a := r.start("a", through(s, func(x *faultnet.Exchange) {
+		switch request := x.Request.(type) {
+		case *kmsg.JoinGroupRequest:
+			if !strings.Contains(string(request.Protocols[0].Metadata), r.name) && joins.Add(1) <= 2 {
+				x.Refuse(kerr.MemberIDRequired.Code)
+				x.Response.(*kmsg.JoinGroupResponse).MemberID = "forgotten"
+				if request.MemberID != "" {
+					pretends.Store(true)
+					left.pass()
+				}
+			}
+		case *kmsg.HeartbeatRequest:
+			if request.Version == 0 && pretends.Swap(false) { // Sarama's own have a later version
+				x.Refuse(kerr.RebalanceInProgress.Code)
+			}
+		case *kmsg.LeaveGroupRequest:
+			if request.MemberID == "forgotten" {
+				x.Response = request.ResponseKind()
+				left.open()
+			}
+		}
+	}))
+	_, before := r.settle(a)
+
+	r.must(a.rejoin())
+
+	r.awaitGeneration(before+1, a)
+	a.expectSteps("setup")
+	if got := joins.Load(); got != 4 {
+		t.Errorf("guests have sent %d joins, want two of each of two", got)
+	}
+}
