@@ -28,6 +28,7 @@ type application struct {
 	warmUp   time.Duration // time to load state; partitions load concurrently
 	work     func()        // simulated work per record; if set, workerCount workers run it
 	signals  bool          // shut down by cancelling a context
+	store    *store        // if set, each member loads and saves its partitions' states here
 }
 
 // applicationScenarios compare assignkit with franz-go in programs that load

@@ -59,12 +59,16 @@ type member struct {
 	consumerProtocol bool          // use KIP-848
 	heartbeat        time.Duration // 0 selects the client's default interval
 	application
+	service *service // nil unless the application has a store
 
 	stop func() error // set once the member runs
 }
 
 // deliver reports a processed record.
 func (m *member) deliver(partition int32, offset int64) {
+	if m.service != nil && !m.service.count(partition, offset) {
+		return
+	}
 	m.journal.deliver(delivery{time.Now(), m.name, partition, offset})
 }
 
@@ -239,7 +243,11 @@ func startSarama(self *member, strategy sarama.BalanceStrategy) (stop func() err
 		conf.Consumer.Group.Heartbeat.Interval = self.heartbeat
 	}
 
-	group, err := sarama.NewConsumerGroup(self.brokers, self.topic, conf)
+	newGroup := sarama.NewConsumerGroup
+	if self.service != nil {
+		newGroup = self.service.newConsumerGroup
+	}
+	group, err := newGroup(self.brokers, self.topic, conf)
 	if err != nil {
 		return nil, err
 	}
@@ -267,7 +275,13 @@ func startSarama(self *member, strategy sarama.BalanceStrategy) (stop func() err
 // callbacks.
 type saramaHandler struct{ m *member }
 
-func (saramaHandler) Setup(sarama.ConsumerGroupSession) error   { return nil }
+func (h saramaHandler) Setup(s sarama.ConsumerGroupSession) error {
+	if h.m.service != nil {
+		h.m.service.session.Store(&s)
+	}
+	return nil
+}
+
 func (saramaHandler) Cleanup(sarama.ConsumerGroupSession) error { return nil }
 
 func (h saramaHandler) ConsumeClaim(s sarama.ConsumerGroupSession, claim sarama.ConsumerGroupClaim) error {

@@ -28,6 +28,9 @@ func startFranz(self *member) (stop func() error, err error) {
 	if self.link != nil {
 		opts = append(opts, self.link.franzOptions()...)
 	}
+	if self.service != nil {
+		opts = append(opts, self.service.franzOptions(franz)...)
+	}
 	if self.consumerProtocol {
 		opts = append(opts, kgo.ServerSideBalancer())
 	}
@@ -142,6 +145,9 @@ func (f *franzMember) revoked(ctx context.Context, c *kgo.Client, removed map[st
 		return
 	}
 	f.release(ctx, c, removed)
+	if f.service != nil {
+		f.service.save(removed[f.topic])
+	}
 	_ = c.CommitMarkedOffsets(ctx) // a failure shows as repeated records
 }
 

@@ -148,6 +148,14 @@ type gaps struct {
 	control     []float64 // the longest of the control reader, one for each window
 }
 
+// sum adds up the gaps of all partitions.
+func (g gaps) sum() (total float64) {
+	for _, gap := range slices.Concat(g.kept, g.moved) {
+		total += gap
+	}
+	return total
+}
+
 func joinGaps(list []gaps) (all gaps) {
 	for _, g := range list {
 		all.kept = append(all.kept, g.kept...)

@@ -153,6 +153,7 @@ var benchmarks = []benchmark{
 	{scenarios: stringsOf(pauseScenarios), measure: (*runner).measurePauses},
 	{scenarios: []string{protocolName}, brokers: 1, measure: (*runner).measureProtocol},
 	{scenarios: stringsOf(applicationScenarios), brokers: 1, measure: (*runner).measureApplications},
+	{scenarios: []string{stateName}, brokers: 1, measure: (*runner).measureState},
 	{scenarios: []string{networkName}, brokers: 3, sasl: true, measure: (*runner).measureNetwork},
 	readingBenchmark(throughputShapes, 1, throughputTables),
 	readingBenchmark(deliveriesShapes, 1, deliveriesTables),

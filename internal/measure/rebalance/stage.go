@@ -48,6 +48,7 @@ type result struct {
 
 	rate, bound float64       // records a second with workers: the measured and the highest possible
 	restart     time.Duration // from a restart to the first record
+	loads       []int64       // the number of states loaded in each window
 }
 
 // A stage holds one run's topic, producer, control reader and consumer group.
@@ -132,6 +133,9 @@ func (s *stage) start(names ...string) (err error) {
 		}
 		if s.link != nil {
 			m.brokers = s.link.brokers
+		}
+		if m.store != nil {
+			m.service = newService(m)
 		}
 		m.stop, err = s.client.start(m)
 		if err != nil {
