@@ -47,7 +47,7 @@ type stateTimings struct {
 var usualTimings = stateTimings{load: time.Second, save: 200 * time.Millisecond, session: 10 * time.Second}
 
 // measureState lets the clients take turns. Groups that ran side by side would
-// load the broker enough to lengthen each other's pauses.
+// compete for the broker's CPU time, which could lengthen their pauses.
 func (r *runner) measureState(ctx context.Context, cluster *kafkatest.Cluster) ([]table, error) {
 	list := r.choose(slices.Clone(stateClients)...)
 	results := make([][]result, len(list))
