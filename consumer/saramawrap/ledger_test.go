@@ -38,20 +38,28 @@ func newLedger() *ledger {
 // timeOf is the timestamp of a record, in tests that start by time.
 func timeOf(offset int64) time.Time { return noon.Add(time.Duration(offset) * time.Hour) }
 
+// A tally is a partition's state in a member's memory.
+type tally struct {
+	count int64
+	// loadedIn is the generation of OnAssign. That of a cooperative OnRevoke is
+	// a later one.
+	loadedIn int32
+}
+
 // resume returns a member that counts records in memory, saves the count in
 // OnRevoke, and may start from it.
 func (l *ledger) resume(r *rig, starts startKind) setup {
-	state := &callbacks.PartitionState[*int64]{
-		Load: func(_ context.Context, a *callbacks.Assignment, p strategy.TopicPartition) (*int64, error) {
+	state := &callbacks.PartitionState[*tally]{
+		Load: func(_ context.Context, a *callbacks.Assignment, p strategy.TopicPartition) (*tally, error) {
 			count := l.load(p, a.Generation)
 			start := map[startKind]callbacks.Start{
 				byOffset: apitest.FromOffset(count),
 				byTime:   apitest.FromTime(timeOf(count)),
 			}
-			return &count, a.SetStart(p, start[starts])
+			return &tally{count: count, loadedIn: a.Generation}, a.SetStart(p, start[starts])
 		},
-		Save: func(_ context.Context, x *callbacks.Revocation, p strategy.TopicPartition, count *int64) error {
-			if !l.save(p, x.Generation, *count) {
+		Save: func(_ context.Context, _ *callbacks.Revocation, p strategy.TopicPartition, held *tally) error {
+			if !l.save(p, held.loadedIn, held.count) {
 				r.Errorf("%v got OnRevoke after another member's OnAssign, want OnLost", p)
 			}
 			return nil
@@ -61,15 +69,15 @@ func (l *ledger) resume(r *rig, starts startKind) setup {
 	var s setup
 	s.Callbacks = state
 	s.handle = func(_ sarama.ConsumerGroupSession, m *sarama.ConsumerMessage) {
-		count, ok := state.Get(r.at(m.Partition))
+		held, ok := state.Get(r.at(m.Partition))
 		if !ok {
 			r.Errorf("partition %d delivers a record without state, want it between the callbacks", m.Partition)
 			return
 		}
-		if starts != noStarts && *count != m.Offset {
-			r.Errorf("partition %d delivers offset %d, want %d", m.Partition, m.Offset, *count)
+		if starts != noStarts && held.count != m.Offset {
+			r.Errorf("partition %d delivers offset %d, want %d", m.Partition, m.Offset, held.count)
 		}
-		*count = m.Offset + 1
+		held.count = m.Offset + 1
 	}
 	return s
 }
