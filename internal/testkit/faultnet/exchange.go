@@ -15,6 +15,7 @@ import (
 // neither, the proxy forwards the request afterwards.
 type Exchange struct {
 	Request  kmsg.Request
+	ClientID string
 	Response kmsg.Response
 	Frame    func([]byte) []byte // if set, changes the encoded response
 

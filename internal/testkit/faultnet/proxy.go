@@ -227,7 +227,7 @@ func (p *Proxy) relay(conn *link, frame []byte) error {
 	p.mu.Unlock()
 	p.slowBusyLoop()
 
-	exchange := &Exchange{Request: req, link: conn, header: frame[:len(frame)-len(reader.Src)]}
+	exchange := &Exchange{Request: req, ClientID: *clientID, link: conn, header: frame[:len(frame)-len(reader.Src)]}
 	if edit != nil {
 		edit(exchange)
 	}

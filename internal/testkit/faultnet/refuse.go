@@ -7,7 +7,7 @@ import "github.com/twmb/franz-go/pkg/kmsg"
 // member cannot expire, unless the caller has set Response.
 func (x *Exchange) Refuse(code int16) {
 	switch request := x.Request.(type) {
-	case *kmsg.JoinGroupRequest, *kmsg.SyncGroupRequest:
+	case *kmsg.JoinGroupRequest, *kmsg.SyncGroupRequest, *kmsg.LeaveGroupRequest:
 		x.Response = request.ResponseKind()
 	case *kmsg.OffsetCommitRequest:
 		x.Response = refusedCommit(request, code)
@@ -17,6 +17,8 @@ func (x *Exchange) Refuse(code int16) {
 	case *kmsg.JoinGroupResponse:
 		r.ErrorCode = code
 	case *kmsg.SyncGroupResponse:
+		r.ErrorCode = code
+	case *kmsg.LeaveGroupResponse:
 		r.ErrorCode = code
 	case *kmsg.HeartbeatResponse:
 		r.ErrorCode = code
