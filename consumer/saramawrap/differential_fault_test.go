@@ -1,6 +1,8 @@
 package saramawrap_test
 
 import (
+	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -38,6 +40,9 @@ type window struct {
 	open, closed bool
 	passing      []kmsg.Key
 	left         int
+	// added is the partition that a departure adds. Only its claim meets the
+	// fault, so that two claims cannot compete for the fault in a new session.
+	added *int32
 }
 
 func (w *window) openAt(o opening) {
@@ -57,6 +62,23 @@ func (w *window) close() {
 	w.closed = w.open
 }
 
+// noteClaim ends the window when a claim begins.
+func (w *window) noteClaim(partition int32) (closes bool) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.added != nil && *w.added != partition {
+		return false
+	}
+	w.closed = w.open
+	return true
+}
+
+func (w *window) limitTo(partition int32) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.added = &partition
+}
+
 func (w *window) isClosed() bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -70,14 +92,13 @@ func (w *window) hits() int {
 }
 
 // picks sees each request of the member.
-func (w *window) picks(request kmsg.Request) bool {
+func (w *window) picks(x *faultnet.Exchange) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 
-	switch key := kmsg.Key(request.Key()); {
-	case !w.open || w.closed:
-	case w.moment.opens == inCleanup && isPeriodic(request): // it would fall into the moment only by chance
-	case key == kmsg.JoinGroup && w.moment.opens != inConsume:
+	switch key := kmsg.Key(x.Request.Key()); {
+	case !w.open || w.closed || w.spares(x):
+	case key == kmsg.JoinGroup && w.moment.opens != inConsume && w.moment.opens != inRebalance:
 		w.closed = true
 	case len(w.passing) > 0:
 		if key == w.passing[0] {
@@ -90,6 +111,25 @@ func (w *window) picks(request kmsg.Request) bool {
 	}
 	return false
 }
+
+// spares reports whether a request is no part of the moment. The caller must
+// hold the lock.
+func (w *window) spares(x *faultnet.Exchange) bool {
+	if list, ok := x.Request.(*kmsg.ListOffsetsRequest); ok && w.added != nil {
+		isAdded := func(p kmsg.ListOffsetsRequestTopicPartition) bool { return p.Partition == *w.added }
+		return !slices.ContainsFunc(list.Topics[0].Partitions, isAdded)
+	}
+	if w.moment.twist == onlyTheGuest {
+		return !hasGuestsID(x.ClientID)
+	}
+
+	// A periodic heartbeat would fall into the moment only by chance.
+	return w.moment.trigger != nothing && isPeriodic(x.Request)
+}
+
+// hasGuestsID reports whether a client is the member without topics that joins
+// a cooperative group to start a rebalance.
+func hasGuestsID(clientID string) bool { return strings.HasPrefix(clientID, "assignkit-guest") }
 
 // isPeriodic tells Sarama's heartbeats from the wrapper's. Sarama sends version
 // 4 under the tests' configuration, and the wrapper 0 or 3.

@@ -1,6 +1,7 @@
 package saramawrap_test
 
 import (
+	"context"
 	"fmt"
 	"regexp"
 	"slices"
@@ -13,6 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/consumer/saramawrap"
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 	"github.com/assignkit/assignkit/internal/testkit/faultnet"
 	"github.com/assignkit/assignkit/internal/testkit/poll"
@@ -20,11 +23,16 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// shortSession is the session timeout of a member whose request hangs.
+// shortSession is the subject's session timeout if the play waits for it.
 const shortSession = 5 * time.Second
+
+// outlastsASession reports whether a request hangs, or a guest must expire.
+func (s story) outlastsASession() bool { return s.fault == hangs || s.request == kmsg.LeaveGroup }
 
 // A play is one run of a story. Its subject has the fault, and its peer has
 // none. Each has one partition, so that no two claims compete for the fault.
+// If a partition is to move, the peer reads another topic, and the subject
+// shares the two partitions with a visitor.
 type play struct {
 	*rig
 	story
@@ -35,10 +43,13 @@ type play struct {
 	subject *app
 	others  []*app
 	all     []*app // with those that have stopped
+	before  int32  // the generation before the trigger
 
 	triggered atomic.Bool
+	syncFails atomic.Bool                   // the subject's next SyncGroup gets the error of the twist
 	claims    atomic.Int32                  // that the subject has begun
 	beats     atomic.Int32                  // its heartbeats that have passed
+	cutAt     atomic.Int32                  // the value of beats at the cut
 	hanging   atomic.Pointer[chan struct{}] // holds up all its requests until it is closed
 	held      atomic.Int32                  // its requests that hang
 	written   int                           // records in each partition
@@ -46,18 +57,18 @@ type play struct {
 
 // perform runs a story, and returns its costs.
 func perform(t *testing.T, s story, wrapped bool) map[cost]int {
-	p := &play{rig: startRig(t, 2, 2, 0), story: s, wrapped: wrapped, window: &window{story: s}, ledger: newLedger()}
+	p := &play{rig: startRig(t, 3, 2, 0), story: s, wrapped: wrapped, window: &window{story: s}, ledger: newLedger()}
 	p.prepare()
-	before := p.startMembers()
+	p.startMembers()
 	p.writeAndWait()
 
 	p.trigger()
 	p.awaitRecovery()
 	p.writeAndWait()
 
-	_, after := p.settle(append(p.others, p.subject)...)
+	after := p.awaitStable(append(p.others, p.subject)...)
 	costs := p.countRecords()
-	costs[rebalances] = int(after - before)
+	costs[rebalances] = int(after - p.before)
 	for _, a := range p.all {
 		costs[consumeErrors] += strings.Count(a.steps(), "error")
 	}
@@ -69,12 +80,12 @@ func perform(t *testing.T, s story, wrapped bool) map[cost]int {
 }
 
 // prepare commits the start, so that a lost offset shows as skipped records. It
-// keeps fetches off the coordinator's connection, where they would race with a
-// cut.
+// gives the coordinator and each partition a broker of their own, because a
+// fetch on the same connection would race with a cut.
 func (p *play) prepare() {
 	fake := p.cluster.Fake()
 	for partition := range int32(p.partitions) {
-		p.must(fake.MoveTopicPartition(p.name, partition, 1-fake.CoordinatorFor(p.name)))
+		p.must(fake.MoveTopicPartition(p.name, partition, (fake.CoordinatorFor(p.name)+1+partition)%3))
 		p.commit(partition, 0, "")
 	}
 
@@ -107,6 +118,9 @@ func (p *play) member(name string) setup {
 	}
 	s.adjust = func(c *sarama.Config) {
 		c.Consumer.Group.Rebalance.GroupStrategies = []sarama.BalanceStrategy{sarama.NewBalanceStrategyRoundRobin()}
+		if p.options.cooperative {
+			c.Consumer.Group.Rebalance.GroupStrategies[0] = sarama.NewBalanceStrategyCooperativeSticky()
+		}
 		c.Consumer.Offsets.Initial = sarama.OffsetNewest
 		c.Consumer.Offsets.AutoCommit.Enable = !p.options.manual
 		c.Metadata.Retry.Backoff = 10 * time.Millisecond
@@ -120,9 +134,81 @@ func (p *play) member(name string) setup {
 func (p *play) startOther(name, topic string) {
 	s := p.member(name)
 	s.topic = topic
+	if name == "visitor" {
+		// A static visitor would not leave when it stops.
+		s = adjusted(s, func(c *sarama.Config) { c.Consumer.Group.InstanceId = "" })
+	}
+	if name == "visitor" && p.moment.twist == staleCommit {
+		s = adjusted(s, func(c *sarama.Config) { c.Consumer.Offsets.AutoCommit.Enable = false })
+	}
+
+	hooks := claimHooks{begins: func(int32) {}, revoked: func(session sarama.ConsumerGroupSession) {
+		if p.moment.twist == slowPeer && p.triggered.Load() {
+			p.awaitHit()
+		}
+		s.cleanup(session)
+	}}
+	p.others = append(p.others, p.startHooked(name, s, hooks))
+}
+
+// claimHooks are called around the handler's ConsumeClaim.
+type claimHooks struct {
+	begins  func(partition int32)
+	revoked func(sarama.ConsumerGroupSession) // the claim has ended in a session that goes on
+}
+
+// A hookedGroup adds claimHooks to the handler that it gets.
+type hookedGroup struct {
+	sarama.ConsumerGroup
+	hooks claimHooks
+}
+
+func (g hookedGroup) Consume(ctx context.Context, topics []string, handler sarama.ConsumerGroupHandler) error {
+	return g.ConsumerGroup.Consume(ctx, topics, hookedHandler{handler, g.hooks})
+}
+
+func (g hookedGroup) Rejoin(reason string) error {
+	return g.ConsumerGroup.(saramawrap.Group).Rejoin(reason)
+}
+
+type hookedHandler struct {
+	sarama.ConsumerGroupHandler
+	hooks claimHooks
+}
+
+func (h hookedHandler) ConsumeClaim(s sarama.ConsumerGroupSession, claim sarama.ConsumerGroupClaim) error {
+	h.hooks.begins(claim.Partition())
+	err := h.ConsumerGroupHandler.ConsumeClaim(s, claim)
+	if err == nil && s.Context().Err() == nil {
+		h.hooks.revoked(s)
+	}
+	return err
+}
+
+func (p *play) startHooked(name string, s setup, hooks claimHooks) *app {
+	// The loop must not use the group before it is replaced.
+	hooked := make(chan struct{})
+	consume := s.consume
+	s.consume = func() {
+		<-hooked
+		if consume != nil {
+			consume()
+		}
+	}
 	a := p.start(name, s)
-	p.others = append(p.others, a)
+	a.group = hookedGroup{a.group, hooks}
+	close(hooked)
+
 	p.all = append(p.all, a)
+	return a
+}
+
+// awaitHit holds up its caller until the wrapper has sent the story's request.
+func (p *play) awaitHit() {
+	isHit := func() bool { return p.window.hits() > 0 }
+	if p.wrapped && !poll.Within(embeddedtest.Patience, 2*time.Millisecond, isHit) {
+		p.Errorf("the subject sends no %s, want one while it waits", p.request.Name())
+	}
 }
 
 func (p *play) startSubject() {
@@ -130,7 +216,7 @@ func (p *play) startSubject() {
 	adjust, cleanup := s.adjust, s.cleanup
 	s.adjust = func(c *sarama.Config) {
 		adjust(c)
-		if p.fault == hangs {
+		if p.outlastsASession() {
 			c.Consumer.Group.Session.Timeout = shortSession
 		}
 	}
@@ -146,43 +232,102 @@ func (p *play) startSubject() {
 	s.cleanup = func(session sarama.ConsumerGroupSession) {
 		if p.triggered.Load() {
 			p.window.openAt(inCleanup)
+			p.awaitReconnection()
 		}
 		cleanup(session)
 	}
-	s.claim = func() error {
-		p.window.close()
-		p.claims.Add(1)
-		return nil
+	if p.wrapped && p.moment.twist == slowSave {
+		s.Callbacks = callbacks.Chain(s.Callbacks, callbacks.Funcs{
+			OnRevoke: func(context.Context, *callbacks.Revocation) error {
+				p.awaitHit()
+				return nil
+			},
+			OnLost: func(context.Context, *callbacks.Loss) error { return nil },
+		})
 	}
 
-	p.subject = p.start("subject", s)
-	p.all = append(p.all, p.subject)
+	p.subject = p.startHooked("subject", s, claimHooks{
+		begins: func(partition int32) {
+			if p.window.noteClaim(partition) {
+				p.claims.Add(1)
+			}
+		},
+		revoked: func(session sarama.ConsumerGroupSession) {
+			// Close too may end a claim just before its session. A commit
+			// here would then escape the fault by chance.
+			if p.triggered.Load() && p.moment.trigger == arrival {
+				p.window.openAt(afterRevocation)
+				cleanup(session)
+			}
+		},
+	})
 }
 
-// startMembers returns the generation in which the group has settled.
-func (p *play) startMembers() int32 {
-	if p.leads {
-		p.startSubject()
-		p.settle(p.subject)
-		p.startOther("peer", "")
-	} else {
-		p.startOther("peer", "")
-		p.settle(p.others...)
-		p.startSubject()
+// awaitReconnection waits for the first heartbeat after a cooperative join was
+// cut. The heartbeat that has waited for the join fails, and Sarama closes the
+// connection once more. That would break a manual commit by chance.
+func (p *play) awaitReconnection() {
+	if !p.options.cooperative || p.moment.name != "join" || p.fault != cut {
+		return
+	}
+	if !poll.Within(embeddedtest.Patience, 2*time.Millisecond, func() bool { return p.beats.Load() > p.cutAt.Load() }) {
+		p.Error("the subject sends no heartbeat after the cut, want one")
+	}
+}
+
+func (p *play) startMembers() {
+	var peersTopic string
+	if p.moment.trigger == arrival || p.moment.trigger == departure {
+		peersTopic = "other"
 	}
 
-	_, generation := p.settle(p.all...)
+	if p.leads {
+		p.startSubject()
+		p.awaitStable(p.subject)
+		p.startOther("peer", peersTopic)
+	} else {
+		p.startOther("peer", peersTopic)
+		p.awaitStable(p.others...)
+		p.startSubject()
+	}
+	p.before = p.awaitStable(p.all...)
+
+	if p.moment.trigger == departure {
+		p.startOther("visitor", "")
+		p.before = p.awaitStable(p.all...)
+	}
+}
+
+// awaitStable waits until the readers of the topic have equal shares, and no
+// guest is left. It returns the generation. Equal shares show that the second
+// round of a cooperative rebalance is over.
+func (p *play) awaitStable(apps ...*app) (generation int32) {
+	p.Helper()
+	readers := slices.DeleteFunc(slices.Clone(apps), func(a *app) bool { return a.topic != "" })
+	embeddedtest.Eventually(p, "the group is stable", func() bool {
+		var claims assignment
+		claims, generation = p.assignmentOf(apps)
+		isUnequal := func(a *app) bool { return len(claims[a.Name]) != p.partitions/len(readers) }
+		if claims == nil || slices.ContainsFunc(readers, isUnequal) {
+			return false
+		}
+
+		group := p.cluster.Fake().GroupInfo(p.name)
+		isGuest := func(m kfake.GroupMember) bool { return hasGuestsID(m.ClientID) }
+		return group.State == "Stable" && group.Epoch == generation && !slices.ContainsFunc(group.Members, isGuest)
+	})
 	return generation
 }
 
 func (p *play) trigger() {
 	p.claims.Store(0)
 	p.triggered.Store(true)
+	p.syncFails.Store(p.moment.opens == afterFailedSync)
 	p.window.openAt(atOnce)
+	p.window.openAt(inRebalance)
 
 	switch p.moment.trigger {
 	case nothing:
-		p.claims.Add(1) // the claim may go on
 	case rebalance:
 		p.startOther("visitor", "other")
 	case cancellation:
@@ -193,19 +338,39 @@ func (p *play) trigger() {
 		p.subject.stop()
 		p.window.close()
 		if !p.options.static {
-			p.settle(p.others...)
+			p.awaitStable(p.others...)
 		}
 		p.startSubject()
+	case arrival:
+		p.startOther("visitor", "")
+	case departure:
+		claims, _ := p.assignmentOf(p.others)
+		p.window.limitTo(claims["visitor"][0])
+		p.others[1].stop()
+		p.others = p.others[:1]
+	case rejoining:
+		if p.wrapped {
+			p.must(p.subject.rejoin())
+		} else {
+			p.subject.interrupt(nil)
+		}
 	}
 }
 
 // edit sees each request of the subject.
 func (p *play) edit(x *faultnet.Exchange) {
-	if p.fault == hangs {
+	if p.outlastsASession() {
 		defer p.keepWhileWaiting(x)
 	}
 
-	if !p.window.picks(x.Request) {
+	if x.Request.Key() == kmsg.SyncGroup.Int16() && p.syncFails.Swap(false) {
+		p.awaitLeadersSync(x)
+		refuse(x, p.moment.twist == deniedSync)
+		p.window.openAt(afterFailedSync)
+		return
+	}
+
+	if !p.window.picks(x) {
 		if over := p.hanging.Load(); over != nil {
 			<-*over
 		}
@@ -215,14 +380,33 @@ func (p *play) edit(x *faultnet.Exchange) {
 		return
 	}
 
+	p.awaitLeadersSync(x)
 	switch p.fault {
 	case cut:
+		p.cutAt.Store(p.beats.Load())
 		x.Response = x.Request.ResponseKind() // the broker does not see the request
 		x.Close()
 	case hangs:
 		p.hang(x)
 	default:
 		refuse(x, p.fault == denied)
+	}
+}
+
+// awaitLeadersSync holds a follower's SyncGroup until the leader has sent its
+// own. The coordinator refuses commits until then, so the follower's last
+// commit would fail by chance.
+func (p *play) awaitLeadersSync(x *faultnet.Exchange) {
+	request, ok := x.Request.(*kmsg.SyncGroupRequest)
+	if !ok || len(request.GroupAssignment) > 0 {
+		return
+	}
+	synced := poll.Within(embeddedtest.Patience, 2*time.Millisecond, func() bool {
+		group := p.cluster.Fake().GroupInfo(p.name)
+		return group.State != "CompletingRebalance" || group.Epoch != request.Generation
+	})
+	if !synced {
+		p.Error("the leader sends no SyncGroup, want one")
 	}
 }
 
@@ -253,9 +437,19 @@ func (p *play) hang(x *faultnet.Exchange) {
 }
 
 func (p *play) awaitRecovery() {
-	embeddedtest.Eventually(p, "the subject reads again", func() bool {
-		return p.window.isClosed() && p.claims.Load() > 0
-	})
+	switch {
+	case p.moment.trigger == nothing:
+		embeddedtest.Eventually(p, "the fault is over", p.window.isClosed)
+	case p.rebalancesCooperatively() && p.moment.trigger != departure:
+		// The subject's claim may go on, so no new one shows the end.
+		p.awaitGeneration(p.before+1, append(p.others, p.subject)...)
+		p.awaitStable(append(p.others, p.subject)...)
+		p.window.close()
+	default:
+		embeddedtest.Eventually(p, "the subject reads again", func() bool {
+			return p.window.isClosed() && p.claims.Load() > 0
+		})
+	}
 
 	// An attachment's request hangs on a connection of its own.
 	embeddedtest.Eventually(p, "no request hangs", func() bool { return p.held.Load() == 0 })
@@ -264,7 +458,7 @@ func (p *play) awaitRecovery() {
 	// heartbeats.
 	beats := p.beats.Load()
 	embeddedtest.Eventually(p, "its session lasts", func() bool { return p.beats.Load() > beats+1 })
-	p.settle(append(p.others, p.subject)...)
+	p.awaitStable(append(p.others, p.subject)...)
 }
 
 // writeAndWait adds a record to each partition, and waits until they are
@@ -298,7 +492,10 @@ func (p *play) countRecords() map[cost]int {
 // expectHits keeps a moment from testing nothing.
 func (p *play) expectHits() {
 	everything := "all"
-	if p.moment.name == "before a lone join" {
+	switch {
+	case p.options.cooperative:
+		everything = "cooperative all"
+	case p.moment.name == "before a lone join":
 		everything = "attached all"
 	}
 	if !p.wrapped || p.options.name != everything {
@@ -315,7 +512,16 @@ func (p *play) expectHits() {
 // Sessions without partitions have no callbacks.
 var sessions = regexp.MustCompile(`^(assign (setup cleanup )?(revoke|lost\(\w+\)) |setup cleanup |error: )*$`)
 
+// In a cooperative session, callbacks also come between Setup and Cleanup.
+var cooperativeSessions = regexp.MustCompile(strings.ReplaceAll(
+	`^(assign RELEASE|(assign )?setup (assign |RELEASE)*cleanup (RELEASE){0,2}|error: )*$`,
+	"RELEASE", `(revoke |lost\(\w+\) )`))
+
 func (p *play) expectOrder() {
+	sessions := sessions
+	if p.options.cooperative {
+		sessions = cooperativeSessions
+	}
 	for _, a := range p.all {
 		a.stop()
 		if !sessions.MatchString(a.steps() + " ") {

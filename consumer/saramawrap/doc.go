@@ -191,20 +191,27 @@
 // # Where the wrapper does worse than Sarama
 //
 // A test refuses, cuts or holds up each of these requests, and those of Sarama
-// that the wrapper waits for. It runs plain Sarama with the same fault. With
-// eager strategies, the wrapper and its attachment have no more errors from
-// Consume, rebalances, skipped records or repeated records, except in these
-// cases:
+// that the wrapper waits for. It runs plain Sarama with the same fault. The
+// wrapper under either protocol, and an eager attachment, have no more errors
+// from Consume, rebalances, skipped records or repeated records, except in
+// these cases:
 //
 //   - A request of the wrapper hangs for the session timeout. That costs
 //     rebalances and repeats. Sarama's heartbeats and commits wait behind it,
 //     on the same connection.
+//   - Such a request hangs in a cooperative rebalance. That costs errors. The
+//     coordinator removes the member, so Sarama's next join fails.
 //   - A broker denies the wrapper's OffsetFetch, or the lookup of a start
 //     fails. That costs errors and rebalances. Reading from another offset
 //     could skip records.
 //   - The coordinator denies the last heartbeat, or is unavailable at a
 //     shutdown. That costs repeats. Another member may own the state, so OnLost
 //     runs. The next owner starts from the last save.
+//   - A failed SyncGroup ends the cooperative session of a static member. That
+//     costs repeats. Sarama does not reveal which generation the member has
+//     joined, so OnLost runs.
+//   - The LeaveGroup of a guest fails. That costs rebalances. The guest stays a
+//     member until its session timeout, and the group then rebalances again.
 //   - A static leader with Assignors restarts. That costs rebalances. Kafka
 //     does not tell it that it leads, so it joins again to watch the policy.
 //   - The second join of a static member with Assignors fails. That costs
