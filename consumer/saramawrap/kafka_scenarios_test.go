@@ -128,13 +128,13 @@ func (r *kafkaRig) measureLagAndRate() {
 	})
 }
 
-// childVariable makes the test binary a member. It holds the group and a
-// broker.
+// childVariable makes the test binary a member. It holds the group, a broker
+// and the protocol.
 const childVariable = "SARAMAWRAP_TEST_MEMBER"
 
 func init() {
-	if name, addr, ok := strings.Cut(os.Getenv(childVariable), " "); ok {
-		runChild(&rig{name: name, addrs: []string{addr}})
+	if words := strings.Fields(os.Getenv(childVariable)); len(words) == 3 {
+		runChild(&rig{name: words[0], addrs: words[1:2]}, groupProtocol(words[2]))
 	}
 }
 
@@ -153,7 +153,7 @@ func (reporter) ConsumeClaim(s sarama.ConsumerGroupSession, claim sarama.Consume
 }
 
 // runChild consumes until it is killed.
-func runChild(r *rig) {
+func runChild(r *rig, protocol groupProtocol) {
 	say := func(what string) error {
 		_, err := fmt.Println(what)
 		return err
@@ -164,7 +164,8 @@ func runChild(r *rig) {
 		OnLost:   func(context.Context, *callbacks.Loss) error { return say("lost") },
 	}}
 	config := r.config()
-	config.Consumer.Group.Session.Timeout = 6 * time.Second // the least that Kafka accepts by default
+	config.Consumer.Group.Session.Timeout = leastSessionTimeout
+	protocol.configure(config)
 
 	group, err := options.NewConsumerGroup(r.addrs, r.name, config)
 	for err == nil {
@@ -174,12 +175,12 @@ func runChild(r *rig) {
 }
 
 // A process that was stopped for longer than its session gets OnLost.
-func (r *kafkaRig) freezeMember() {
-	a := r.start("a", setup{})
+func (r *kafkaRig) freezeMember(protocol groupProtocol) {
+	a := r.start("a", setup{adjust: protocol.configure})
 	r.settle(a)
 
 	process := exec.CommandContext(r.Context(), os.Args[0])
-	process.Env = append(os.Environ(), childVariable+"="+r.name+" "+r.addrs[0])
+	process.Env = append(os.Environ(), fmt.Sprintf("%s=%s %s %s", childVariable, r.name, r.addrs[0], protocol))
 	out, err := process.StdoutPipe()
 	r.must(err)
 	r.must(process.Start())

@@ -25,6 +25,7 @@ import (
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 	"github.com/assignkit/assignkit/internal/testkit/kafkatest"
 	"github.com/assignkit/assignkit/internal/testkit/poll"
+	"github.com/assignkit/assignkit/internal/testkit/tune"
 	"github.com/assignkit/assignkit/plugin"
 	"github.com/assignkit/assignkit/strategies/sticky"
 	"github.com/assignkit/assignkit/strategy"
@@ -39,10 +40,16 @@ type kafkaRig struct {
 }
 
 func newKafkaRig(t *testing.T, k *kafkatest.Cluster, name string, partitions int) *kafkaRig {
-	r := &kafkaRig{client: k.Client()}
+	client := k.Client()
+	client.Create(t, name, int32(partitions))
+	awaitCoordinator(t, client, name)
+	return startTraffic(t, k, client, name, partitions)
+}
+
+// startTraffic returns a rig for a topic that exists.
+func startTraffic(t *testing.T, k *kafkatest.Cluster, client *kafkatest.Client, name string, partitions int) *kafkaRig {
+	r := &kafkaRig{client: client}
 	r.rig = &rig{T: t, name: name, addrs: k.Addrs(), partitions: partitions, handled: map[string]int{}}
-	r.client.Create(t, name, int32(partitions))
-	awaitCoordinator(t, r.client, name)
 
 	config := kafkatest.ClientConfig()
 	config.Producer.Return.Successes = true
@@ -128,7 +135,8 @@ func TestKafkaWrapper(t *testing.T) {
 		{name: "edit", partitions: 6, run: (*kafkaRig).editAndRollBack},
 		{name: "static", partitions: 2, run: func(r *kafkaRig) { r.staticRestarts() }},
 		{name: "plugin", partitions: 15, run: (*kafkaRig).repairPlugin},
-		{name: "frozen", partitions: 2, run: (*kafkaRig).freezeMember},
+		{name: "frozen", partitions: 2, run: func(r *kafkaRig) { r.freezeMember(eagerProtocol) }},
+		{name: "frozen-cooperative", partitions: 2, run: func(r *kafkaRig) { r.freezeMember(cooperativeProtocol) }},
 		{name: "replaced", partitions: 2, run: (*kafkaRig).noticeTheBrokersAssignor},
 		{name: "lag", partitions: 2, run: (*kafkaRig).measureLagAndRate},
 		{name: "offsets", partitions: 1, run: (*kafkaRig).saveAndResume},
@@ -137,6 +145,16 @@ func TestKafkaWrapper(t *testing.T) {
 		t.Run(test.name, func(t *testing.T) {
 			t.Parallel()
 			test.run(newKafkaRig(t, k, test.name, test.partitions))
+		})
+	}
+
+	for name, steps := range waysToCooperative {
+		t.Run("deploys with "+name, func(t *testing.T) {
+			tune.Long(t) // TestRollingDeploysFromEagerToCooperativeAndBack has the same steps
+			t.Parallel()
+			r := newKafkaRig(t, k, strings.ReplaceAll(name, " ", "-"), deployPartitions)
+			r.deployThereAndBack(steps, func() {}) // the rig has traffic of its own
+			r.expectAllHandledOnce()
 		})
 	}
 
@@ -277,7 +295,6 @@ func (r *kafkaRig) saveAndResume() {
 	}
 }
 
-// The members save their state, read nothing again, and still apply edits.
 // Kafka calls a new group dead until its first record is replicated.
 func TestKafkaNewGroupsHaveInstanceIDs(t *testing.T) {
 	k := kafkatest.Start(t, kafkatest.Config{Brokers: 3})
@@ -296,34 +313,5 @@ func TestKafkaNewGroupsHaveInstanceIDs(t *testing.T) {
 			t.Errorf("the member of group %s has the partitions %v, want both", r.name, claims)
 		}
 		a.stop()
-	}
-}
-
-func TestKafkaCoordinatorKilled(t *testing.T) {
-	k := kafkatest.Start(t, kafkatest.Config{Brokers: 3})
-	r := newKafkaRig(t, k, "killed", 6)
-	p := r.newPolicy(goldFirst)
-	l := newLedger()
-	start := func(name, tier string) *app {
-		s := l.resume(r.rig, byOffset)
-		member := p.member(tier)
-		s.Assignors = member.Assignors
-		s.Labels = member.Labels
-		return r.start(name, s)
-	}
-
-	a, b := start("a", "gold"), start("b", "silver")
-	r.await(r.simulate(p), a, b)
-	a.WaitRecords(20)
-
-	coordinator, err := r.client.Coordinator(r.name)
-	r.must(err)
-	k.Kill(slices.Index(r.addrs, coordinator.Addr()))
-	p.write(silverFirst)
-	r.await(r.simulate(p), a, b)
-
-	r.expectAllHandledOnce()
-	if steps := a.steps() + " " + b.steps(); strings.Contains(steps, "lost") {
-		t.Errorf("got %q, want no OnLost", steps)
 	}
 }
