@@ -124,8 +124,9 @@
 // log's end, Sarama reads from Offsets.Initial. With OffsetOldest, it then
 // ignores marks below the start.
 //
-// If a partition has no leader, a FromOffset start holds up no other partition.
-// Should it then prove to be before the log, the session ends once. If the
+// Sarama fails a rebalance while a subscribed partition has no leader. If a leader
+// fails just after the rebalance, a FromOffset start holds up no other partition.
+// Should the start then prove to be before the log, the session ends once. If the
 // partition is revoked first, the wrapper puts the earlier commit back, and
 // applies the start if this member gets the partition next. Should the member
 // crash meanwhile, the unchecked start can stay committed. Other starts need the

@@ -47,8 +47,8 @@ type moves struct {
 	revokedAt time.Time                 // zero if the last assignment has revoked nothing
 }
 
-// A holding is a partition of the session. The session's mu guards its fields,
-// except for ctx.
+// A holding is a partition of the session. The lock of [moves] guards its
+// fields, except for ctx.
 type holding struct {
 	ctx    context.Context // ends with the session, or when the partition is revoked
 	cancel context.CancelCauseFunc
