@@ -71,10 +71,13 @@ func (c *connection) to(addr string) (*sarama.Broker, error) {
 
 func (c *connection) replaceLocked(next *sarama.Broker) {
 	if c.retired != nil {
-		go c.retired.Close() // Close waits for a request that hangs
+		closeSoon(c.retired)
 	}
 	c.current, c.retired = next, c.current
 }
+
+// closeSoon does not wait, because Close waits for a request that hangs.
+func closeSoon(broker *sarama.Broker) { go func() { _ = broker.Close() }() }
 
 // use precedes a call of Consume, and done follows it. After a pause between two
 // calls, use gives the connection up. A broker or a proxy may have closed it
@@ -125,7 +128,7 @@ func (b brokers) dial(clientID string) (_ *sarama.Broker, done func(), _ error) 
 	config := withOwnMetrics(b.client.Config())
 	config.ClientID = cmp.Or(clientID, config.ClientID)
 	broker := sarama.NewBroker(coordinator.Addr())
-	return broker, func() { go broker.Close() }, broker.Open(config)
+	return broker, func() { closeSoon(broker) }, broker.Open(config)
 }
 
 // withOwnMetrics returns a copy of config for connections that close before the
