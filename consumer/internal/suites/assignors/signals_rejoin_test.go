@@ -8,6 +8,7 @@ import (
 	"slices"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/assignkit/assignkit/consumer"
@@ -215,6 +216,7 @@ func TestTimeoutAboveTheRebalanceTimeout(t *testing.T) {
 			leader.Update(func() { n = len(leader.RebalancesEnded()) })
 			return n
 		}
+		synctest.Wait() // the follower may have its partitions before the leader reports that rebalance
 		before := ended()
 
 		g.change(2, 0)
