@@ -12,22 +12,28 @@ import (
 // What an assignor balances; see [Balance.Of] and [PolicyMetrics.Balances].
 const (
 	BalancesPartitions = "partitions"
-	BalancesTopics     = "topics" // each topic's partitions first, and then the members' totals
+	BalancesTopics     = "topics"  // each topic's partitions first, and then the members' totals
+	BalancesClasses    = "classes" // likewise, for each class within a topic; see [Balance.Classes]
 	BalancesWeight     = "weight"
 	BalancesLoad       = "load"    // measured work, in relation to each member's speed
 	BalancesUnknown    = "unknown" // the assignor does not say
 )
 
 // A Balance says what an assignor spreads evenly over the members of a group.
-// Its slices are indexed as in the group's [Table], and hold values within
-// 0..[MaxWeight].
+// Its slices are indexed as in the group's [Table]. Weights and capacities lie
+// within 0..[MaxWeight].
 type Balance struct {
 	// Assignor is the assignor's name. A Balance counts only for an assignor of
 	// this name, so a wrapper with its own name does not inherit it.
 	Assignor string
-	// Of names the quantity. The default is [BalancesPartitions] if Weights is
-	// nil, and otherwise [BalancesWeight].
+	// Of names the quantity. The default is [BalancesClasses] with Classes,
+	// [BalancesWeight] with Weights, and otherwise [BalancesPartitions].
 	Of string
+	// Classes holds a value for each partition. Within a topic, partitions with
+	// the same value form a class. Each class is spread evenly, and then the
+	// members' totals. NaN means that a partition's class is not known, and the
+	// assignment then gets no verdict.
+	Classes []float64
 	// Weights holds each partition's weight. If it is nil, each weighs 1.
 	Weights []float64
 	// Capacities holds each member's capacity. If it is nil, [Member.Share]
@@ -38,8 +44,8 @@ type Balance struct {
 	Gradual bool
 	// Host names the member label that identifies a member's host. If it is
 	// set, the best assignment has even members first, and then even hosts. A
-	// member without the label is a host of its own. [BalancesTopics] ignores
-	// Host.
+	// member without the label is a host of its own. [BalancesTopics] and
+	// [BalancesClasses] ignore Host.
 	Host string
 }
 
@@ -70,6 +76,9 @@ func balanceOf(ctx context.Context, assignor Assignor, table *Table) Balance {
 		return unknown
 	}
 
+	if aim.Classes != nil {
+		aim.Of = cmp.Or(aim.Of, BalancesClasses)
+	}
 	if aim.Weights != nil {
 		aim.Of = cmp.Or(aim.Of, BalancesWeight)
 	}
@@ -88,8 +97,12 @@ func (b *Balance) fits(t *Table) bool {
 	fits := func(list []float64, n int) bool {
 		return list == nil || len(list) == n && !slices.ContainsFunc(list, outOfRange)
 	}
-	return fits(b.Weights, t.Len()) && fits(b.Capacities, len(t.Group.Members))
+	return fits(b.Weights, t.Len()) && fits(b.Capacities, len(t.Group.Members)) &&
+		(b.Classes == nil || len(b.Classes) == t.Len())
 }
+
+// withinTopics reports whether the members' totals come only second.
+func (b *Balance) withinTopics() bool { return b.Of == BalancesTopics || b.Of == BalancesClasses }
 
 // capacities returns each member's capacity.
 func (b *Balance) capacities(t *Table) []float64 {
@@ -106,7 +119,7 @@ func (b *Balance) capacities(t *Table) []float64 {
 
 // hosts returns each member's host, or nil if the assignor does not even hosts.
 func (b *Balance) hosts(t *Table) []int32 {
-	if b.Host == "" || b.Of == BalancesTopics {
+	if b.Host == "" || b.withinTopics() {
 		return nil
 	}
 	return balance.NumberHosts(len(t.Group.Members), func(member int) (string, bool) {

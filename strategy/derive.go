@@ -1,6 +1,7 @@
 package strategy
 
 import (
+	"math"
 	"slices"
 	"strings"
 )
@@ -30,6 +31,9 @@ type Terms struct {
 	Together []int32
 	// Within, unless it is zero, takes the place of Barred and Together.
 	Within Constraints
+	// Classes, if not nil, holds each partition's class, as [Balance.Classes]
+	// does. Derive then sets [Candidate.InClass].
+	Classes []float64
 	// Prefer holds each member's score for the partition. Nil means no
 	// preferences.
 	Prefer []float64
@@ -203,6 +207,7 @@ func (d *derivation) setCandidates(explanation *Explanation) {
 	}
 
 	d.loads(explanation)
+	d.countClass(explanation)
 	d.setBarred(explanation)
 
 	// If the unit moved, its holder would lose the part that it has, and any
@@ -266,6 +271,22 @@ func (d *derivation) loads(explanation *Explanation) {
 		candidate.Load += weight
 		if i >= from && i < to {
 			candidate.InTopic++
+		}
+	}
+}
+
+// countClass counts each member's partitions of this partition's class, if that
+// class is known.
+func (d *derivation) countClass(explanation *Explanation) {
+	if d.Classes == nil || math.IsNaN(d.Classes[d.number]) {
+		return
+	}
+
+	problem := d.table.problem(d.Within)
+	problem.Spread = d.Classes
+	for _, i := range problem.PoolOf(int32(d.number)) {
+		if owner := d.owner[i]; owner >= 0 {
+			explanation.Members[owner].InClass++
 		}
 	}
 }

@@ -147,6 +147,10 @@ func (d *derivation) decideTie(explanation *Explanation) Objective {
 	// Each tie-breaker drops the rivals that it ranks lower. The one that drops
 	// the last rival has decided.
 	for _, objective := range d.Ties {
+		if objective == ObjectiveSpread && d.Classes != nil {
+			continue // the assignor spreads classes, and not whole topics
+		}
+
 		var equal []*Candidate
 		for _, rival := range rivals {
 			// Compare as before the placement: the holder's count in the topic

@@ -77,6 +77,10 @@ type Candidate struct {
 	// if the partition has no owner.
 	Effect Effect `json:"effect,omitempty"`
 
+	// InClass is the member's partition count in this partition's class, for an
+	// assignor that spreads classes; see [Balance.Classes].
+	InClass int `json:"in_class,omitempty"`
+
 	InTopic int    `json:"in_topic"`       // the member's partition count in this topic
 	Rack    string `json:"rack,omitempty"` // the member's rack
 	// Away is true if the member's rack and the partition's racks are known,

@@ -68,8 +68,9 @@ func (t *Table) MeasureFor(ctx context.Context, assignor Assignor, answer *Assig
 	switch {
 	case !aim.fits(t):
 		return metrics, fmt.Errorf("the Balance of %s needs a weight for each partition and a capacity "+
-			"for each member, within 0..%v", assignor.Name(), MaxWeight)
-	case !within.IsZero() || aim.Weights != nil || aim.Capacities != nil || aim.Of == BalancesTopics || evensHosts:
+			"for each member, within 0..%v, and a class for each partition; any of the lists may be nil",
+			assignor.Name(), MaxWeight)
+	case !within.IsZero() || aim.Weights != nil || aim.Capacities != nil || aim.withinTopics() || evensHosts:
 		// The policy has a different optimum from the one that Measure found.
 		metrics.Policy, err = t.measureWithin(answer, problem, &aim)
 	case t.hasWeights():
@@ -128,8 +129,9 @@ func (t *Table) measureWithin(assignment *Assignment, problem *weighted.Problem,
 	}
 
 	optimum := weighted.Optimum
-	if aim.Of == BalancesTopics {
+	if aim.withinTopics() {
 		optimum = weighted.OptimumPerTopic
+		problem.Spread = aim.Classes
 	}
 	best, err := optimum(problem, owner)
 	if best.OfHosts {

@@ -62,7 +62,7 @@ func providesOwnUnits(a Assignor) bool {
 // on a join. It goes by the name, which a plugin keeps and a wrapper does not.
 func placesSeparately(a Assignor) bool {
 	switch strings.TrimPrefix(a.Name(), cooperativePrefix) {
-	case "sticky", "constrained-sticky", lastResortName:
+	case "sticky", "constrained-sticky", "spread-sticky", lastResortName:
 		return true
 	case "load": // users may have chosen this name too
 		return slices.Contains(SignalsOf(a), SignalLoadWork)

@@ -38,7 +38,7 @@ func TestGoldOnly(t *testing.T) {
 func TestContract(t *testing.T) {
 	tune.Slow(t)
 	byCPU := ByCPU{Inner: sticky.Assignor{}, CPUs: 2}
-	for _, a := range []strategy.Assignor{WholeTopics{}, Ring{}, byCPU, Isolate, Even} {
+	for _, a := range []strategy.Assignor{WholeTopics{}, Ring{}, byCPU, Isolate, Even, Active} {
 		strategytest.Options{Patience: time.Minute}.Run(t,
 			func() strategy.Assignor { return strategy.Cooperative(a) })
 	}

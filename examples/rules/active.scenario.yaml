@@ -13,5 +13,7 @@ events:
   - measure: {jobs: {signals: {active: {407: 0}}}}
   - measure: {jobs: {signals: {active: {999: 1}}}}
 assert:
-  - 'step.event startsWith "measure" ? moved.total <= 1 : true'
+  # One move may even out the active partitions, and another the idle ones.
+  - 'step.event startsWith "measure" ? moved.total <= 2 : true'
+  - 'skew <= 1'
   - 'all(members, let id = .id; count(partitions, .active and .owner == id) <= 5)'

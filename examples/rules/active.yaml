@@ -1,9 +1,5 @@
-# Balances only the active partitions, for a topic in which most are idle. An
-# inactive partition weighs nothing and stays with its owner.
-#
-# When a partition becomes active or inactive, at most one partition moves. That
-# is why tolerance and hysteresis are 0: higher values would postpone moves, and
-# then make several at once.
+# Spreads the active partitions of each topic evenly, and the idle ones too. The
+# application supplies the signal active. While that signal is missing, the
+# partitions stay with their owners.
 name: active-set
-weight: 'partition.active ? 1 : 0'
-options: {tolerance: 0, hysteresis: 0}
+spread: partition.active

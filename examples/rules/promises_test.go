@@ -37,7 +37,7 @@ var promises = map[string]func(*view) bool{
 		for _, m := range v.step.Group.Members {
 			most, fewest = max(most, counts[m.ID]), min(fewest, counts[m.ID])
 		}
-		return most-fewest <= 1 && (!strings.HasPrefix(v.step.Event, "measure") || len(v.step.Moved) <= 1)
+		return most-fewest <= 1 && (!strings.HasPrefix(v.step.Event, "measure") || len(v.step.Moved) <= 2)
 	},
 }
 

@@ -77,7 +77,8 @@ type Options struct {
 	// number. The default is "float(...)".
 	FromText string
 	// UniqueKey is the syntax that hints suggest for a [Key] that joins nothing.
-	// If it is set, a key is checked as one that divides the variable partition.
+	// If it is set, a key is checked as one that joins partitions, and otherwise
+	// as one that sorts them into classes.
 	UniqueKey string
 	Written   Written
 
@@ -96,8 +97,9 @@ type Options struct {
 	// field as nil. Missing is optional.
 	Missing func(env, variable any, field string) bool
 	// Measured, if not nil, reports whether a field or map entry is a float64
-	// without a neutral value. The field is "" for a computed key. If such a
-	// value is absent and has no default, reading it fails with [ErrUnmeasured].
+	// or a bool that must not be guessed. The field is "" for a computed key. If
+	// such a value is absent and has no default, reading it fails with
+	// [ErrUnmeasured].
 	Measured func(holder reflect.Type, field string) bool
 
 	// Checks holds functions that run before a variable or one of its fields is
@@ -128,6 +130,8 @@ type Program struct {
 	optional map[string]bool // paths that are tested for nil
 	required map[string]bool // see [Program.Requires]
 	literals func() []Literal
+
+	thresholds map[string][]float64 // per path, the number in each comparison with one
 
 	bareCount bool // count is called without a condition
 }
@@ -168,6 +172,7 @@ func Compile(source string, opts Options) (program *Program, err error) {
 		reads: map[string]int{}, inner: map[string]int{}, through: map[string]int{}, hosts: map[string]Function{},
 		optional: map[string]bool{}, declared: map[string]bool{}, seen: map[ast.Node]bool{},
 		guarded: map[string]bool{}, bare: map[ast.Node]string{}, fromText: opts.fromText(),
+		thresholds: map[string][]float64{},
 	}
 	var compiled *vm.Program
 	var reading *reader
@@ -208,9 +213,10 @@ func Compile(source string, opts Options) (program *Program, err error) {
 	return &Program{
 		source: source, at: opts.At, want: opts.Want, env: reflect.TypeOf(opts.Env), program: compiled,
 		reads: visitor.reads, inner: visitor.inner, through: visitor.through, optional: visitor.optional,
-		literals:  sync.OnceValue(func() []Literal { return findLiterals(lowered) }),
-		required:  required,
-		bareCount: visitor.bareCount,
+		literals:   sync.OnceValue(func() []Literal { return findLiterals(lowered) }),
+		required:   required,
+		thresholds: visitor.thresholds,
+		bareCount:  visitor.bareCount,
 	}, nil
 }
 
@@ -224,12 +230,14 @@ func (p *Program) What() string { return p.at.What }
 // variable ("member"), a field ("partition.number") or a map entry
 // ("member.labels.tier").
 func (p *Program) LooksAt(path string) bool {
-	if p.reads[path] > 0 {
-		return true
-	}
+	return p.reads[path] > 0 || p.usesWhole(path)
+}
+
+// usesWhole reports whether a value that encloses path is used as a whole.
+func (p *Program) usesWhole(path string) bool {
 	for i, r := range path {
 		if r == '.' && p.reads[path[:i]] > p.inner[path[:i]] {
-			return true // an enclosing value is used as a whole
+			return true
 		}
 	}
 	return false

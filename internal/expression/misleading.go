@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"reflect"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/expr-lang/expr/ast"
@@ -34,7 +35,7 @@ func read(source string, root ast.Node, o Options) *reader {
 	r.checkNot()
 	r.checkComments()
 	ast.Walk(&root, r)
-	if o.Want == Key && o.UniqueKey != "" {
+	if o.Want == Key {
 		r.checkKey(root)
 	}
 	return r
@@ -158,6 +159,8 @@ func (r *reader) checkDivision(n *ast.BinaryNode) {
 func (r *reader) checkKey(root ast.Node) {
 	isPartition := func(n ast.Node) bool { return path(n) == "partition" }
 	switch {
+	case r.options.UniqueKey == "":
+		r.checkClass(root)
 	case ast.Find(root, isPartition) == nil && !meansOneSet(root):
 		r.refuse(0, brief(r.source)+" is the same for all partitions, so one member gets them all",
 			"remove the rule, or write partition.number to join equal numbers, or true to join all")
@@ -167,6 +170,15 @@ func (r *reader) checkKey(root ast.Node) {
 				brief(root.String()), r.options.UniqueKey))
 	}
 	r.checkKeyParts(map[string]bool{}, root)
+}
+
+// checkClass refuses a key that is meant to make classes, but has another value
+// for almost every partition.
+func (r *reader) checkClass(root ast.Node) {
+	if slices.Contains([]string{"partition.lag", "partition.rate", "partition.number"}, path(root)) {
+		r.refuse(0, "each value of "+path(root)+" would be a class of its own, so nothing would be spread",
+			"compare it with a threshold, as in "+path(root)+" > 100")
+	}
 }
 
 // quotedTwice matches text that was meant as an expression.

@@ -14,7 +14,7 @@ import (
 const (
 	lookupName   = "·lookup"
 	emptyName    = "·empty"
-	measuredName = "·measured"
+	measuredName = "·measured" // followed by the value's kind
 )
 
 // ErrUnmeasured is wrapped by the error of an evaluation that reads an absent
@@ -251,7 +251,8 @@ func (o Options) requireMeasured(g *guard) visitFunc {
 
 		field, _ := node.Property.(*ast.StringNode)
 		if o.Measured(node.Node.Type(), cmp.Or(field, &ast.StringNode{}).Value) {
-			*slot = call(measuredName, node, node.Node, node.Property, &ast.IdentifierNode{Value: "$env"})
+			name := measuredName + node.Type().Kind().String()
+			*slot = call(name, node, node.Node, node.Property, &ast.IdentifierNode{Value: "$env"})
 			(*slot).SetNature(*node.Nature())
 		}
 	}

@@ -1515,8 +1515,9 @@ func (x *BalanceRequest) GetGroup() *AssignRequest {
 // proportion to Member.capacity. Values range from 0 to 1e100.
 type BalanceResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// "partitions", "topics", "weight", "load" or "unknown". The default is
-	// "weight" if there are weights, and otherwise "partitions".
+	// "partitions", "topics", "classes", "weight", "load" or "unknown". The
+	// default is "classes" if there are classes, "weight" if there are weights,
+	// and otherwise "partitions".
 	Of string `protobuf:"bytes,1,opt,name=of,proto3" json:"of,omitempty"`
 	// Each partition's weight, ordered as in AssignResponse.owners. May be empty.
 	Weights []float64 `protobuf:"fixed64,2,rep,packed,name=weights,proto3" json:"weights,omitempty"`
@@ -1524,7 +1525,12 @@ type BalanceResponse struct {
 	Capacities []float64 `protobuf:"fixed64,3,rep,packed,name=capacities,proto3" json:"capacities,omitempty"`
 	// The member label that identifies a member's host, if the assignor evens out
 	// the hosts after the members. May be empty.
-	Host          string `protobuf:"bytes,4,opt,name=host,proto3" json:"host,omitempty"`
+	Host string `protobuf:"bytes,4,opt,name=host,proto3" json:"host,omitempty"`
+	// Any number for each partition, ordered as the weights are, or NaN if it is
+	// not known. Within a topic, partitions with the same number form a class. The
+	// assignor spreads each class evenly before it evens out the totals. May be
+	// empty.
+	Classes       []float64 `protobuf:"fixed64,5,rep,packed,name=classes,proto3" json:"classes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1585,6 +1591,13 @@ func (x *BalanceResponse) GetHost() string {
 		return x.Host
 	}
 	return ""
+}
+
+func (x *BalanceResponse) GetClasses() []float64 {
+	if x != nil {
+		return x.Classes
+	}
+	return nil
 }
 
 var File_assignkit_plugin_v1_assignor_proto protoreflect.FileDescriptor
@@ -1711,14 +1724,15 @@ const file_assignkit_plugin_v1_assignor_proto_rawDesc = "" +
 	"\tMemberSet\x12\x18\n" +
 	"\amembers\x18\x01 \x03(\x05R\amembers\"J\n" +
 	"\x0eBalanceRequest\x128\n" +
-	"\x05group\x18\x01 \x01(\v2\".assignkit.plugin.v1.AssignRequestR\x05group\"o\n" +
+	"\x05group\x18\x01 \x01(\v2\".assignkit.plugin.v1.AssignRequestR\x05group\"\x89\x01\n" +
 	"\x0fBalanceResponse\x12\x0e\n" +
 	"\x02of\x18\x01 \x01(\tR\x02of\x12\x18\n" +
 	"\aweights\x18\x02 \x03(\x01R\aweights\x12\x1e\n" +
 	"\n" +
 	"capacities\x18\x03 \x03(\x01R\n" +
 	"capacities\x12\x12\n" +
-	"\x04host\x18\x04 \x01(\tR\x04host*y\n" +
+	"\x04host\x18\x04 \x01(\tR\x04host\x12\x18\n" +
+	"\aclasses\x18\x05 \x03(\x01R\aclasses*y\n" +
 	"\x11RebalanceProtocol\x12\"\n" +
 	"\x1eREBALANCE_PROTOCOL_UNSPECIFIED\x10\x00\x12\x1c\n" +
 	"\x18REBALANCE_PROTOCOL_EAGER\x10\x01\x12\"\n" +

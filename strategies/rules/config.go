@@ -17,8 +17,8 @@ import (
 // Config holds a set of rules. With only Name set, the rules behave like the
 // sticky assignor.
 //
-// Eligible, Weight, Capacity, Prefer, Together, Limit and AllowUnread are
-// expressions, as described in docs/reference/rules.md. An empty string
+// Eligible, Weight, Capacity, Prefer, Together, Limit, Spread and AllowUnread
+// are expressions, as described in docs/reference/rules.md. An empty string
 // means no rule. [New] compiles them and reports any errors.
 //
 // If both Tolerance and Hysteresis are disabled, the solver finds the best
@@ -52,6 +52,11 @@ type Config struct {
 	// Limit returns the maximum number of partitions for the member, 0 or more,
 	// rounded down. By default, there is no limit.
 	Limit string
+	// Spread returns a boolean, a number or a string. Within a topic, partitions
+	// with equal values form a class. Each class is spread evenly before the
+	// totals are evened out. It can be combined with the same rules as Locality,
+	// but not with Locality, PerTopic or Host.
+	Spread string
 	// AllowUnread returns true if the other rules may leave the partition without an
 	// owner. It changes no assignment, and only sets [strategy.Unassigned.Intended].
 	AllowUnread string
@@ -141,7 +146,7 @@ func compile(config Config, positions places, written map[string]expression.Writ
 		env          any
 		want         expression.Kind
 		program      **expression.Program
-		measured     func(reflect.Type, string) bool // set for the constraints
+		measured     func(reflect.Type, string) bool // set for the rules that guess no signal
 	}{
 		{"eligible", config.Eligible, &onPair{}, expression.Bool, &assignor.eligible, isSignal},
 		{"weight", config.Weight, &onPartition{}, expression.Number, &assignor.weight, nil},
@@ -149,13 +154,14 @@ func compile(config Config, positions places, written map[string]expression.Writ
 		{"prefer", config.Prefer, &onPair{}, expression.Number, &assignor.prefer, nil},
 		{"together", config.Together, &onPartition{}, expression.Key, &assignor.together, isSignal},
 		{"limit", config.Limit, &onMember{}, expression.Number, &assignor.limit, isSignal},
+		{"spread", config.Spread, &onPartition{}, expression.Key, &assignor.spread, isAnySignal},
 		{"allow_unread", config.AllowUnread, &onPartition{}, expression.Bool, &assignor.allowUnread, nil},
 	} {
 		if rule.source == "" {
 			continue
 		}
 
-		program, err := expression.Compile(rule.source, expression.Options{
+		options := expression.Options{
 			Env:       rule.env,
 			Want:      rule.want,
 			At:        positions.of(rule.name),
@@ -167,8 +173,11 @@ func compile(config Config, positions places, written map[string]expression.Writ
 			Inner:     "member",
 			Outer:     "partition",
 			Written:   written[rule.name],
-			UniqueKey: `partition.topic + "/" + string(partition.number)`,
-		})
+		}
+		if rule.name == "together" {
+			options.UniqueKey = `partition.topic + "/" + string(partition.number)`
+		}
+		program, err := expression.Compile(rule.source, options)
 		if err != nil {
 			errs = append(errs, err)
 			continue
@@ -240,7 +249,7 @@ func (c *Config) checkByLoad(fail func(field, format string, args ...any)) {
 	}{
 		{"weight", c.Weight != ""}, {"capacity", c.Capacity != ""}, {"prefer", c.Prefer != ""},
 		{"tolerance", c.Tolerance != 0}, {"hysteresis", c.Hysteresis != 0}, {"max_moves", c.MaxMoves != 0},
-		{"locality", c.Locality}, {"per_topic", c.PerTopic}, {"host", c.Host != ""},
+		{"locality", c.Locality}, {"per_topic", c.PerTopic}, {"host", c.Host != ""}, {"spread", c.Spread != ""},
 	} {
 		if c.ByLoad && other.set {
 			fail(other.field, "cannot be combined with balance: load, which takes only eligible, together and limit")
@@ -248,10 +257,12 @@ func (c *Config) checkByLoad(fail func(field, format string, args ...any)) {
 	}
 }
 
-// exactOption names the option in c that only the exact solvers implement, or
-// returns "".
+// exactOption names the rule or option in c that only the exact solvers
+// implement, or returns "".
 func (c *Config) exactOption() string {
 	switch {
+	case c.Spread != "":
+		return "spread"
 	case c.Locality:
 		return "locality"
 	case c.PerTopic:
@@ -262,8 +273,8 @@ func (c *Config) exactOption() string {
 	return ""
 }
 
-// checkExact validates Locality, PerTopic and Host. Only the exact solvers
-// implement them, so it rejects the rules that those do not support.
+// checkExact validates Spread, Locality, PerTopic and Host. Only the exact
+// solvers implement them, so it rejects the rules that those do not support.
 func (c *Config) checkExact(fail func(field, format string, args ...any)) {
 	option := c.exactOption()
 	switch {
@@ -273,10 +284,6 @@ func (c *Config) checkExact(fail func(field, format string, args ...any)) {
 		fail("locality_moves", "needs locality: true")
 	case c.LeaderRacks && !c.Locality:
 		fail("racks", "needs locality: true")
-	case c.PerTopic && c.Locality:
-		fail("per_topic", "cannot be combined with locality")
-	case c.Host != "" && option != "host":
-		fail("host", "cannot be combined with %s", option)
 	}
 
 	for _, other := range []struct {
@@ -285,9 +292,9 @@ func (c *Config) checkExact(fail func(field, format string, args ...any)) {
 	}{
 		{"weight", c.Weight != ""}, {"prefer", c.Prefer != ""}, {"together", c.Together != ""},
 		{"limit", c.Limit != ""}, {"tolerance", c.Tolerance > 0}, {"hysteresis", c.Hysteresis > 0},
-		{"max_moves", c.MaxMoves != 0},
+		{"max_moves", c.MaxMoves != 0}, {"locality", c.Locality}, {"per_topic", c.PerTopic}, {"host", c.Host != ""},
 	} {
-		if option != "" && other.set {
+		if option != "" && other.set && other.field != option {
 			fail(other.field, "cannot be combined with %s, which works only with eligible and capacity", option)
 		}
 	}
@@ -311,7 +318,7 @@ func (c *Config) options(ctx context.Context) weighted.Options {
 		Tolerance: thousandths(c.Tolerance),
 		Noise:     thousandths(c.Hysteresis),
 		MaxMoves:  int32(max(c.MaxMoves, -1)),
-		PerTopic:  c.PerTopic,
+		PerTopic:  c.PerTopic || c.Spread != "",
 		Trim:      true,
 	}
 

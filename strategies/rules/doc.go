@@ -1,12 +1,12 @@
 // Package rules assigns partitions by declarative rules. Expressions define
 // which members are eligible for a partition, partition weights, member
-// capacities and preferences, and which partitions stay together. See
+// capacities and preferences, and which partitions stay together or apart. See
 // docs/assign/write-rules.md for a guide.
 //
 // # Missing values
 //
-// A missing label reads as "", and outside the constraints a missing signal
-// reads as 0, unless the expression tests for nil:
+// A missing label reads as "", and outside the constraints and spread a missing
+// signal reads as 0, unless the expression tests for nil:
 //
 //	Expression                       Label is missing   Label is ""
 //	member.labels.tier == ""         true               true
@@ -52,8 +52,10 @@
 //     comment. So is a word or a constant calculation after a number, unless
 //     let declares that word.
 //   - A // comment outside a | block, if YAML joins the next line of code to it.
-//   - partition.number / 2 in together, or beside ==, != or in. It is 0, 0.5, 1
-//     and so on.
+//   - partition.number / 2 in together or spread, or beside ==, != or in. It is
+//     0, 0.5, 1 and so on.
+//   - partition.lag, partition.rate or partition.number alone in spread, which
+//     would make a class of almost every partition.
 //   - A condition in together, which also joins all partitions for which it is
 //     false. A field, n % 2 == 0 and n < count / 2 read as two sets, and load.
 //   - A value of together that does not read partition, such as false or 2. To
@@ -92,14 +94,22 @@
 // partition.signals and member.signals. A read that &&, || or ?: skips does not
 // count.
 //
+// # Missing signals in spread
+//
+// The rule spread never guesses a signal either, not even partition.active or
+// partition.rate. If it reads a missing one without a default or a test for nil,
+// the partition's class is not known. Such a partition moves only if its owner
+// leaves, drains or may no longer own it. The other partitions are spread as
+// usual, and [strategy.Assignment.Stopped] names the cause.
+//
 // # Options
 //
 // Partitions that must move, off a draining member or to make room within a
 // limit, do not count for max_moves. A member that stops drains before it leaves,
 // and each of the two rebalances may move up to max_moves.
 //
-// With locality, per_topic or host, it is an error to set max_moves, or a
-// tolerance or hysteresis above 0.
+// With spread, locality, per_topic or host, it is an error to set max_moves, or
+// a tolerance or hysteresis above 0.
 //
 // # Errors during evaluation
 //

@@ -164,7 +164,9 @@ func unit(raw, scaled float64) float64 {
 
 // terms describes the evaluated rules for [strategy.Derive].
 func (x *explainer) terms() strategy.Terms {
-	terms := strategy.Terms{Assignor: x.Name(), Count: true, Within: strategy.Constraints(x.input.Constraints())}
+	terms := strategy.Terms{
+		Assignor: x.Name(), Count: true, Within: strategy.Constraints(x.input.Constraints()), Classes: x.input.Spread,
+	}
 
 	// Convert the solver's integers back to the values that the rules returned.
 	if largest(x.input.Weight) >= 0 {
@@ -217,6 +219,7 @@ func (x *explainer) addRuleNotes() {
 	add("prefer", x.config.Prefer, "")
 	add("together", x.config.Together, "")
 	add("limit", x.config.Limit, "")
+	add("spread", x.config.Spread, "")
 }
 
 // brief prints a number with at most two decimals. A small number that would

@@ -17,8 +17,14 @@ func (x *explainer) correct() {
 		return int(m.Partition - i)
 	})
 
-	// Locality, PerTopic and Host change the order of the objectives, which
-	// Derive does not know.
+	// Spread, Locality, PerTopic and Host change the order of the objectives,
+	// which Derive does not know.
+	if x.spread != nil {
+		decided := solverinput.ExplainSpread(x.explanation)
+		if decided {
+			return
+		}
+	}
 	if x.config.Locality {
 		localized := moved && x.solved.Moves[index].Reason == weighted.Localized
 		decided := solverinput.ExplainLocality(x.explanation, localized)
@@ -164,7 +170,7 @@ func (x *explainer) explainStay() {
 		x.explanation.Why += " " + fmt.Sprintf(format, args...)
 	}
 
-	if x.solved.Stopped != "" && x.solved.Stopped != weighted.StageRepacking {
+	if weighted.RanOut(x.solved.Stopped) {
 		add(strategy.ObjectiveBudget, "The solver's work budget ran out before it found that move.")
 		return
 	}

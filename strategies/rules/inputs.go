@@ -93,7 +93,9 @@ func (a *Assignor) requires(paths ...string) bool {
 
 // programs returns the rules that are set.
 func (a *Assignor) programs() []*expression.Program {
-	all := []*expression.Program{a.eligible, a.weight, a.capacity, a.prefer, a.together, a.limit, a.allowUnread}
+	all := []*expression.Program{
+		a.eligible, a.weight, a.capacity, a.prefer, a.together, a.limit, a.spread, a.allowUnread,
+	}
 	return slices.DeleteFunc(all, func(p *expression.Program) bool { return p == nil })
 }
 

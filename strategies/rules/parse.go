@@ -69,6 +69,7 @@ func Parse(file string, text []byte) (*Assignor, error) {
 		"prefer":       &decoder.config.Prefer,
 		"together":     &decoder.config.Together,
 		"limit":        &decoder.config.Limit,
+		"spread":       &decoder.config.Spread,
 		"allow_unread": &decoder.config.AllowUnread,
 	} {
 		fields[name] = decoder.expression(name, to)
@@ -96,8 +97,10 @@ type parser struct {
 // format says how to recognise a rules file.
 func (p *parser) format() strictyaml.Format {
 	return strictyaml.Format{
-		Name:   "a rules file",
-		Keys:   []string{"eligible", "weight", "capacity", "prefer", "together", "limit", "allow_unread", "balance"},
+		Name: "a rules file",
+		Keys: []string{
+			"eligible", "weight", "capacity", "prefer", "together", "limit", "spread", "allow_unread", "balance",
+		},
 		Common: []string{"name", "wire", "options"},
 		Nested: slices.Collect(maps.Keys(p.optionFields())),
 	}

@@ -34,7 +34,8 @@ import (
 // their replicas' racks. Locality ranks between objectives 2 and 3. The result
 // is then optimal for balance, locality and movement, in that order.
 //
-// With [Config.PerTopic], even topics rank between objectives 1 and 2.
+// With [Config.PerTopic], even topics rank between objectives 1 and 2. With
+// [Config.Spread], even classes do.
 //
 // With [Config.Host], even hosts rank between objectives 2 and 3.
 //
@@ -64,7 +65,7 @@ type Assignor struct {
 	config  Config
 	reports *reports
 
-	eligible, weight, capacity, prefer, together, limit, allowUnread *expression.Program // nil if not set
+	eligible, weight, capacity, prefer, together, limit, spread, allowUnread *expression.Program // nil if not set
 }
 
 func init() {
@@ -191,7 +192,7 @@ func (a *Assignor) Unit(group *strategy.Group, topic *strategy.Topic, partition 
 func (a *Assignor) problem(ctx context.Context, t *strategy.Table) (*weighted.Problem, strategy.Balance, error) {
 	r := newRun(ctx, a, t)
 	defer r.evaluator.Close()
-	p, err := r.problem(r.eligibility, r.capacities, r.weights, r.preferences, r.units, r.limits)
+	p, err := r.problem(r.eligibility, r.capacities, r.weights, r.preferences, r.units, r.limits, r.spreadClasses)
 	return p, r.balance, err
 }
 
@@ -233,13 +234,13 @@ var (
 	_ strategy.Balancer = (*File)(nil)
 )
 
-// Balance returns the values of the rules weight and capacity, or the measured
-// load; see [strategy.Balancer].
+// Balance returns the values of the rules weight, capacity and spread, or the
+// measured load; see [strategy.Balancer].
 func (a *Assignor) Balance(ctx context.Context, table *strategy.Table) (balance strategy.Balance, err error) {
 	switch {
 	case a.config.ByLoad:
 		balance = loadplan.Balance(a.Name(), table)
-	case a.weight != nil || a.capacity != nil:
+	case a.weight != nil || a.capacity != nil || a.spread != nil:
 		_, balance, err = a.problem(ctx, table)
 	}
 
@@ -250,8 +251,11 @@ func (a *Assignor) Balance(ctx context.Context, table *strategy.Table) (balance 
 		balance.Capacities[m] = min(capacity, strategy.MaxWeight)
 	}
 
-	if a.config.PerTopic {
+	switch {
+	case a.config.PerTopic:
 		balance.Of = strategy.BalancesTopics
+	case a.spread != nil:
+		balance.Of = strategy.BalancesClasses
 	}
 	balance.Assignor = a.Name()
 	balance.Host = a.config.Host

@@ -25,7 +25,7 @@ type run struct {
 
 	lenient    bool             // a constraint that fails is no error; see Assignor.Constraints
 	candidates func() [][]int32 // each partition's eligible members; call it after eligibility
-	balance    strategy.Balance // the values of the rules weight and capacity, unscaled
+	balance    strategy.Balance // the values of the rules weight, capacity and spread, unscaled
 
 	// The expressions' variables, updated before each evaluation.
 	member      memberVariables

@@ -29,6 +29,10 @@ func (a Assignor) Explain(
 	if err != nil {
 		return strategy.Explanation{}, err
 	}
+	classes, err := a.classes(table)
+	if err != nil {
+		return strategy.Explanation{}, fmt.Errorf("sticky: %w", err)
+	}
 
 	// Derive must see the same racks as the solver did.
 	shown := table.Group
@@ -37,6 +41,7 @@ func (a Assignor) Explain(
 	}
 	explanation, err := strategy.Derive(shown, answer, of, strategy.Terms{
 		Within:   within,
+		Classes:  classes,
 		Assignor: a.Name(),
 		Count:    true,
 		Ties:     []strategy.Objective{strategy.ObjectiveRacks, strategy.ObjectiveSpread},
@@ -45,8 +50,14 @@ func (a Assignor) Explain(
 		return explanation, err
 	}
 
-	// Locality, PerTopic and Host change the order of the objectives, which
-	// Derive does not know.
+	// Spread, Locality, PerTopic and Host change the order of the objectives,
+	// which Derive does not know.
+	if a.Spread != nil {
+		decided := solverinput.ExplainSpread(&explanation)
+		if decided {
+			return explanation, nil
+		}
+	}
 	if a.Locality {
 		localized, err := a.localized(ctx, g, of)
 		if err != nil {
@@ -83,7 +94,7 @@ func (a Assignor) Explain(
 		holder.Says = explanation.Why
 	}
 	switch {
-	case answer.Stopped != "" && answer.Stopped != weighted.StageRepacking:
+	case weighted.RanOut(answer.Stopped):
 		say(strategy.ObjectiveBudget, "The solver's work budget ran out before it found that move.")
 	case a.evenedHost() != "":
 		say(strategy.ObjectiveHosts, solverinput.HostsOrOthers, a.Host)

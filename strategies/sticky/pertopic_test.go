@@ -16,14 +16,25 @@ import (
 	"github.com/assignkit/assignkit/strategy/strategytest"
 )
 
-// perTopicCost ranks assignments by misplaced partitions, the topics' squares,
-// the totals' squares and moves.
+// perTopicCost ranks assignments by misplaced partitions, the classes' squares,
+// the totals' squares and moves. A topic without the signal class is one class.
 func perTopicCost(table *strategy.Table, owner []int32) []int64 {
 	c := costOf(table, owner, false)
+	parts := map[[2]int][]int32{}
+	for i := range owner {
+		topic, partition := table.Locate(i)
+		class := [2]int{topic}
+		if values := table.Group.Topics[topic].Signals["class"]; len(values) > 0 {
+			class[1] = int(values[partition])
+		}
+		if parts[class] == nil {
+			parts[class] = table.Unowned()
+		}
+		parts[class][i] = owner[i]
+	}
+
 	var topics int64
-	for topic := range table.Group.Topics {
-		part := table.Unowned()
-		copy(part[table.Base(topic):table.Base(topic+1)], owner[table.Base(topic):])
+	for _, part := range parts {
 		alone := costOf(table, part, false)
 		topics += alone[costSquares] + 12*alone[costDrainingSquares]
 	}
@@ -60,13 +71,18 @@ var byParity = strategy.ConstraintsFunc(func(*strategy.Table) strategy.Constrain
 })
 
 func TestPerTopicMatchesBruteForce(t *testing.T) {
+	matchBruteForce(t, sticky.Assignor{PerTopic: true}, drawSmall)
+}
+
+func matchBruteForce(t *testing.T, unconstrained sticky.Assignor, draw func(*rapid.T) *strategy.Group) {
+	t.Helper()
 	property(t, tune.Cases(5_000), func(t *rapid.T) {
-		g := drawSmall(t)
+		g := draw(t)
 		table, err := strategy.Tabulate(g)
 		if err != nil {
 			t.Fatal(err)
 		}
-		a := sticky.Assignor{PerTopic: true}
+		a := unconstrained
 		var c strategy.Constraints
 		if rapid.IntRange(0, 2).Draw(t, "constrained") == 0 {
 			a.Within = byParity
@@ -77,7 +93,7 @@ func TestPerTopicMatchesBruteForce(t *testing.T) {
 		got := perTopicCost(table, table.Owners(&answer))
 		want := bestPerTopicCost(table, c, table.Unowned(), 0)
 		if !slices.Equal(got, want) || answer.Stopped != "" {
-			t.Fatalf("misplaced, squares of topics, of totals, moves = %v (stopped: %q), want %v",
+			t.Fatalf("misplaced, squares of classes, of totals, moves = %v (stopped: %q), want %v",
 				got, answer.Stopped, want)
 		}
 

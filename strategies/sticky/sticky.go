@@ -12,10 +12,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
+	"slices"
 	"strconv"
 
 	"github.com/assignkit/assignkit/internal/balance"
 	"github.com/assignkit/assignkit/internal/balance/pertopic"
+	"github.com/assignkit/assignkit/internal/balance/weighted"
 	"github.com/assignkit/assignkit/strategies/internal/solverinput"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -80,6 +83,14 @@ type Assignor struct {
 	// PerTopic cannot be combined with Tolerance, Host, Locality, units or
 	// limits.
 	PerTopic bool
+	// Spread, if not nil, divides each topic into classes, and the assignor
+	// treats each class as PerTopic treats a topic. Declare the signals that
+	// Spread reads with [strategy.WithSignals]. While a topic's classes are not
+	// known, its partitions stay with their owners, and
+	// [strategy.Assignment.Stopped] says so. Those that need a new owner go to
+	// the members with the lowest totals. Spread cannot be combined with
+	// PerTopic, Tolerance, Host, Locality, units or limits.
+	Spread Classifier
 	// Within, if not nil, states constraints that rank above all objectives.
 	// Balance and moves stay exact, unless units differ in size or a limit is
 	// in the way. Those need a heuristic solver. With units, or with that
@@ -141,15 +152,21 @@ func (a Assignor) check() error {
 		return errors.New("locality cannot be combined with host")
 	case a.PerTopic && (a.Tolerance != 0 || a.Host != "" || a.Locality):
 		return errors.New("per_topic cannot be combined with tolerance, host or locality")
+	case a.Spread != nil && (a.PerTopic || a.Tolerance != 0 || a.Host != "" || a.Locality):
+		return errors.New("the option Spread cannot be combined with PerTopic, Tolerance, Host or Locality")
 	}
 	return nil
 }
 
-// Name returns the protocol name: Wire, or else "sticky". With Within the
-// default is "constrained-sticky", because other clients and tools take
-// "sticky" for an assignor without constraints.
+// Name returns the protocol name: Wire, or else "sticky". With Spread the
+// default is "spread-sticky", and otherwise with Within "constrained-sticky",
+// because other clients and tools take "sticky" for an assignor that has
+// neither.
 func (a Assignor) Name() string {
-	if a.Within != nil {
+	switch {
+	case a.Spread != nil:
+		return cmp.Or(a.Wire, "spread-sticky")
+	case a.Within != nil:
 		return cmp.Or(a.Wire, "constrained-sticky")
 	}
 	return cmp.Or(a.Wire, "sticky")
@@ -192,14 +209,17 @@ func (a Assignor) solve(ctx context.Context, table *strategy.Table) (strategy.As
 		Tolerance: a.Tolerance, Budget: a.Budget, Locality: a.Locality,
 		LocalityMoves: solverinput.LocalityMoves(ctx, a.LocalityMoves),
 	}
-	if a.Within != nil {
-		return a.solveWithin(ctx, table, problem, options)
+	classes, err := a.classes(table)
+	if err != nil {
+		return strategy.Assignment{}, nil, err
+	}
+	if a.Within != nil || slices.ContainsFunc(classes, math.IsNaN) {
+		return a.solveWithin(ctx, table, &weighted.Problem{Problem: *problem, Spread: classes}, options)
 	}
 
 	var result balance.Result
-	var err error
-	if a.PerTopic {
-		result, err = pertopic.Solve(problem, pertopic.Topics(problem), a.Budget)
+	if a.PerTopic || a.Spread != nil {
+		result, err = pertopic.Solve(problem, pertopic.Split(pertopic.Topics(problem), classes), a.Budget)
 	} else {
 		result, err = balance.Solve(problem, options)
 	}
@@ -236,8 +256,12 @@ func (a Assignor) Inputs() []string {
 }
 
 // Balance says that the assignor balances partition counts, and whether it does
-// so by topic or by host; see [strategy.Balancer].
-func (a Assignor) Balance(context.Context, *strategy.Table) (strategy.Balance, error) {
+// so by class, by topic or by host; see [strategy.Balancer].
+func (a Assignor) Balance(_ context.Context, table *strategy.Table) (strategy.Balance, error) {
+	if a.Spread != nil {
+		classes, err := a.classes(table)
+		return strategy.Balance{Assignor: a.Name(), Of: strategy.BalancesClasses, Classes: classes}, err
+	}
 	if a.PerTopic {
 		return strategy.Balance{Assignor: a.Name(), Of: strategy.BalancesTopics}, nil
 	}

@@ -21,11 +21,15 @@ func (a Assignor) Signals() []string {
 	return nil
 }
 
-// solveWithin is the part of solve for an assignor with constraints.
+// solveWithin is the part of solve for an assignor with constraints, or with
+// classes that are not known.
 func (a Assignor) solveWithin(
-	ctx context.Context, table *strategy.Table, input *balance.Problem, options balance.Options,
+	ctx context.Context, table *strategy.Table, problem *weighted.Problem, options balance.Options,
 ) (answer strategy.Assignment, localized []int32, err error) {
-	constraints, err := a.Within.Constraints(ctx, table)
+	var constraints strategy.Constraints
+	if a.Within != nil {
+		constraints, err = a.Within.Constraints(ctx, table)
+	}
 	if err != nil {
 		return answer, nil, err
 	}
@@ -36,14 +40,14 @@ func (a Assignor) solveWithin(
 		return answer, nil, errors.New("the constraints Together and Limit cannot be combined with Tolerance, " +
 			"Host, Locality or LeaderRacks")
 	}
-	if heuristic && a.PerTopic {
-		return answer, nil, errors.New("the constraints Together and Limit cannot be combined with PerTopic")
+	perTopic := a.PerTopic || a.Spread != nil
+	if heuristic && perTopic {
+		return answer, nil, errors.New("the constraints Together and Limit cannot be combined with PerTopic or Spread")
 	}
 
-	problem := &weighted.Problem{Problem: *input}
 	problem.Constrain(weighted.Constraints(constraints))
 	result, err := weighted.Solve(ctx, problem, weighted.Options{
-		PerTopic: a.PerTopic, Even: options, Budget: a.Budget, Trim: true,
+		PerTopic: perTopic, Even: options, Budget: a.Budget, Trim: true,
 	})
 	if err != nil {
 		return answer, nil, err

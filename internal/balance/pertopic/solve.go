@@ -47,6 +47,21 @@ func Topics(problem *balance.Problem) []Pool {
 	return pools
 }
 
+// Split divides each pool, so that all partitions of a pool have the same
+// class. If classOf is nil, it returns the pools as they are.
+func Split[K comparable](pools []Pool, classOf []K) (parts []Pool) {
+	if classOf == nil {
+		return pools
+	}
+
+	for _, whole := range pools {
+		for _, partitions := range balance.GroupBy(whole.Partitions, classOf) {
+			parts = append(parts, Pool{Partitions: partitions, Members: whole.Members})
+		}
+	}
+	return parts
+}
+
 // Solve assigns the partitions of a valid problem, each of which must be in one
 // pool. It sets the result's Owner, Loads and Stopped. The budget is that of
 // [balance.Options]; every pool is even however small it is.

@@ -1,40 +1,76 @@
 package weighted
 
 import (
+	"cmp"
+	"context"
+	"math"
 	"slices"
 
 	"github.com/assignkit/assignkit/internal/balance"
 	"github.com/assignkit/assignkit/internal/balance/pertopic"
 )
 
+// StoppedUnknownClass is the Stopped of a result whose Problem.Spread has an
+// unknown number.
+const StoppedUnknownClass = "balance: a signal for spread is missing, so partitions stay with their owners"
+
+// RanOut reports whether a result's Stopped means that the solver ran out of
+// budget while it balanced.
+func RanOut(stopped string) bool {
+	return stopped != "" && stopped != StageRepacking && stopped != StoppedUnknownClass
+}
+
 // pools returns the sets of partitions of one topic that have the same eligible
-// members. Options.PerTopic spreads each evenly.
+// members and the same number in Spread. Options.PerTopic spreads each evenly.
 func (p *Problem) pools() []pertopic.Pool {
 	classes := newClasses(p.Words())
 	classOf := classes.of(p)
 	classes.close(nil, nil)
 
-	var pools []pertopic.Pool
-	for _, topic := range pertopic.Topics(&p.Problem) {
-		poolOfClass := map[int32]int{}
-		for _, partition := range topic.Partitions {
-			pool, found := poolOfClass[classOf[partition]]
-			if !found {
-				pool = len(pools)
-				poolOfClass[classOf[partition]] = pool
-				pools = append(pools, pertopic.Pool{Members: p.staying(classes.list(classOf[partition]))})
-			}
-			pools[pool].Partitions = append(pools[pool].Partitions, partition)
-		}
+	pools := pertopic.Topics(&p.Problem)
+	if p.Eligible != nil {
+		pools = pertopic.Split(pools, classOf)
 	}
-	return pools
+	pools = slices.DeleteFunc(pools, func(pool pertopic.Pool) bool { return len(pool.Partitions) == 0 })
+	for i := range pools {
+		pools[i].Members = p.staying(classes.list(classOf[pools[i].Partitions[0]]))
+	}
+	return pertopic.Split(pools, p.Spread)
+}
+
+// PoolOf returns the partitions that Options.PerTopic spreads along with
+// partition i, including i.
+func (p *Problem) PoolOf(i int32) []int32 {
+	pools := p.pools()
+	has := func(pool pertopic.Pool) bool { return slices.Contains(pool.Partitions, i) }
+	return pools[slices.IndexFunc(pools, has)].Partitions
+}
+
+// solveUnknownSpread solves a problem in which some numbers of Spread are not
+// known. Any move of such a partition might put all of a class on one member.
+// So it first decides those partitions with forced moves alone, and then pins
+// them while it spreads the rest.
+func solveUnknownSpread(ctx context.Context, problem *Problem, options Options) (Result, error) {
+	counted := *problem
+	counted.Spread = nil
+	result, err := Solve(ctx, &counted, Options{MaxMoves: -1})
+
+	if err == nil && slices.ContainsFunc(problem.Spread, func(x float64) bool { return !math.IsNaN(x) }) {
+		pinned := *problem
+		pinned.Constrain(Constraints{Eligible: func(m, i int) bool {
+			return problem.Allows(m, i) && (!math.IsNaN(problem.Spread[i]) || result.Owner[i] == int32(m))
+		}})
+		result, _, err = solveExact(&pinned, options)
+	}
+	result.Stopped = cmp.Or(result.Stopped, StoppedUnknownClass)
+	return result, err
 }
 
 // OptimumPerTopic is like [Optimum], for the objectives of package pertopic.
 // The excess is that of the topics or, if they are all even, that of the
 // totals.
 func OptimumPerTopic(problem *Problem, owner []int32) (Optimal, error) {
-	if !problem.countable() {
+	if !problem.countable() || slices.ContainsFunc(problem.Spread, math.IsNaN) {
 		return Optimal{}, nil
 	}
 

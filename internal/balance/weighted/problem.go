@@ -44,6 +44,10 @@ type Problem struct {
 	// number selects the row.
 	Prefer      []int32
 	PreferClass []int32
+	// Spread optionally divides each topic for Options.PerTopic: partitions with
+	// the same number are spread evenly. NaN means that the number is not
+	// known, and such a partition moves only if it must.
+	Spread []float64
 
 	leaving []bool // see SetLeaving
 }

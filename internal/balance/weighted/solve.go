@@ -3,6 +3,7 @@ package weighted
 import (
 	"cmp"
 	"context"
+	"math"
 	"slices"
 )
 
@@ -24,6 +25,10 @@ func Solve(ctx context.Context, problem *Problem, options Options) (Result, erro
 	if delegate && (!problem.countable() || options.MaxMoves != 0 || options.MaxWeight != 0) {
 		return Result{}, malformed("locality or per_topic with weights, units, limits, preferences or a move limit")
 	}
+	if slices.ContainsFunc(problem.Spread, math.IsNaN) {
+		return solveUnknownSpread(ctx, problem, options)
+	}
+
 	exact, decided, err := solveExact(problem, options)
 	if err != nil {
 		return Result{}, err

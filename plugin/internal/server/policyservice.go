@@ -63,6 +63,7 @@ func (s policyService) Balance(
 	}
 	return &pluginproto.BalanceResponse{
 		Of: balance.Of, Weights: balance.Weights, Capacities: balance.Capacities, Host: balance.Host,
+		Classes: balance.Classes,
 	}, nil
 }
 

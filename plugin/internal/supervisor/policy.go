@@ -72,6 +72,7 @@ func (a *Assignor) Balance(ctx context.Context, table *strategy.Table) (strategy
 			balance.Weights = response.Weights
 			balance.Capacities = response.Capacities
 			balance.Host = response.Host
+			balance.Classes = response.Classes
 		}
 		return err
 	})

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 	"testing"
 
 	"github.com/assignkit/assignkit/internal/pluginerr"
@@ -101,6 +102,32 @@ func TestConstraintsFailAfterClose(t *testing.T) {
 
 		if !errors.Is(err, pluginerr.ErrClosed) {
 			t.Errorf("Constraints after Close = %v, want ErrClosed", err)
+		}
+	})
+}
+
+func TestBalanceListsClasses(t *testing.T) {
+	tune.Bubble(t, func(t *testing.T) {
+		firstApart := sticky.ClassFunc(func(topic *strategy.Topic) []float64 {
+			return append([]float64{1}, make([]float64, topic.Partitions-1)...)
+		})
+		served := sticky.Assignor{Wire: "sticky", Spread: firstApart}
+		assignor := newFixture(t).plugin(t, Config{}, "sticky")
+		useFakes(t, assignor, func(*plugintest.FakeProcess) strategy.Assignor { return served })
+		table, err := strategy.Tabulate(followUp())
+		if err != nil {
+			t.Fatal(err)
+		}
+		_, err = assignor.Assign(t.Context(), table.Group)
+		if err != nil {
+			t.Fatal(err)
+		}
+
+		got, err := assignor.Balance(t.Context(), table)
+
+		want, _ := served.Balance(t.Context(), table)
+		if err != nil || got.Of != strategy.BalancesClasses || !slices.Equal(got.Classes, want.Classes) {
+			t.Errorf("Balance = %+v, %v, want %+v", got, err, want)
 		}
 	})
 }

@@ -7,23 +7,49 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
+// ExplainSpread is [ExplainPerTopic] for an assignor that spreads classes. The
+// explanation must have been derived with [strategy.Terms.Classes].
+func ExplainSpread(explanation *strategy.Explanation) bool {
+	holder := explanation.Holder()
+	switch {
+	case holder == nil:
+		return false
+	case holder.InClass > 0:
+		return explainEven(explanation, "class", func(c *strategy.Candidate) int { return c.InClass })
+	case explanation.Fate != strategy.FateKept:
+		return false // a partition of unknown class that needs an owner is placed by the totals
+	}
+
+	explanation.Decided = strategy.ObjectiveMovement
+	explanation.Why = fmt.Sprintf("%s keeps %s-%d, because the partition's class is not known.",
+		holder.Member, explanation.Topic, explanation.Partition)
+	holder.Says = explanation.Why
+	return true
+}
+
 // ExplainPerTopic corrects a derived explanation, which looks only at totals,
 // for an assignor that evens out each topic first. It reports whether the topic
 // decided the placement.
 func ExplainPerTopic(explanation *strategy.Explanation) bool {
+	return explainEven(explanation, "topic", func(c *strategy.Candidate) int { return c.InTopic })
+}
+
+// explainEven is ExplainPerTopic for any set of partitions that is spread
+// evenly. The noun names the set, and count gives a member's part of it.
+func explainEven(explanation *strategy.Explanation, noun string, count func(*strategy.Candidate) int) bool {
 	holder := explanation.Holder()
 	if holder == nil {
 		return false
 	}
 
-	// Rule out each member that would make the topic less even. Remember one of
+	// Rule out each member that would make the set less even. Remember one of
 	// them to quote: the previous owner, or else the first that the totals
 	// alone would not rule out.
 	name := fmt.Sprintf("%s-%d", explanation.Topic, explanation.Partition)
 	var outranked *strategy.Candidate
 	for m := range explanation.Members {
 		candidate := &explanation.Members[m]
-		if candidate.Effect == "" || !makesTopicLessEven(holder, candidate) {
+		if candidate.Effect == "" || !makesLessEven(holder, candidate, count) {
 			continue
 		}
 
@@ -32,17 +58,17 @@ func ExplainPerTopic(explanation *strategy.Explanation) bool {
 			outranked = candidate
 		}
 		candidate.Effect = strategy.EffectWorse
-		candidate.Says = fmt.Sprintf("If %s took %s, it would have %d of that topic and %s would have %d. "+
-			"The topic would be less even.",
-			candidate.Member, name, candidate.InTopic+1, holder.Member, holder.InTopic-1)
+		candidate.Says = fmt.Sprintf("If %s took %s, it would have %d of that %s and %s would have %d. "+
+			"The %[4]s would be less even.",
+			candidate.Member, name, count(candidate)+1, noun, holder.Member, count(holder)-1)
 	}
 	if outranked == nil {
 		return false
 	}
 
-	// If another member is still as good as the holder, the topic did not
-	// settle the choice. The derived reason then stands, unless the topic ruled
-	// out the previous owner.
+	// If another member is still as good as the holder, the set did not settle
+	// the choice. The derived reason then stands, unless the set ruled out the
+	// previous owner.
 	isAsGood := func(c strategy.Candidate) bool { return c.Effect != "" && c.Effect != strategy.EffectWorse }
 	explained := explanation.Decided != strategy.ObjectiveUnknown && slices.ContainsFunc(explanation.Members, isAsGood)
 	if explained && outranked.Member != explanation.Before {
@@ -50,20 +76,20 @@ func ExplainPerTopic(explanation *strategy.Explanation) bool {
 	}
 
 	explanation.Decided = strategy.ObjectiveSpread
-	explanation.Why = fmt.Sprintf("%s has %s so that the topic is even, which ranks above even totals. %s",
-		holder.Member, name, outranked.Says)
+	explanation.Why = fmt.Sprintf("%s has %s so that the %s is even, which ranks above even totals. %s",
+		holder.Member, name, noun, outranked.Says)
 	holder.Says = explanation.Why
 	return true
 }
 
-// makesTopicLessEven reports whether moving one partition would raise the
-// topic's sum of count²/capacity.
-func makesTopicLessEven(from, to *strategy.Candidate) bool {
+// makesLessEven reports whether moving one partition would raise the sum of
+// count²/capacity.
+func makesLessEven(from, to *strategy.Candidate, count func(*strategy.Candidate) int) bool {
 	if from.Capacity <= 0 || to.Capacity <= 0 {
-		return from.Capacity == to.Capacity && to.InTopic >= from.InTopic
+		return from.Capacity == to.Capacity && count(to) >= count(from)
 	}
 
 	// The square of a count n grows by 2n+1 with one more partition, and
 	// shrinks by 2n-1 with one fewer.
-	return float64(2*to.InTopic+1)/to.Capacity > float64(2*from.InTopic-1)/from.Capacity
+	return float64(2*count(to)+1)/to.Capacity > float64(2*count(from)-1)/from.Capacity
 }

@@ -106,11 +106,12 @@ func (x *Account) history(steps bool) string {
 
 // grid builds the table of members.
 func (x *Account) grid(names *output.Names, view View) *output.Grid {
-	// Capacities and preferences get columns only if some member has them.
-	var capacities, prefer bool
+	// Capacities, classes and preferences get columns only if a member has them.
+	var capacities, classes, prefer bool
 	for i := range x.Members {
 		c := &x.Members[i]
 		capacities = capacities || c.Capacity != 1
+		classes = classes || c.InClass > 0
 		prefer = prefer || c.Prefer != nil
 	}
 	unit := "PARTITIONS"
@@ -131,6 +132,9 @@ func (x *Account) grid(names *output.Names, view View) *output.Grid {
 	}
 	if capacities {
 		column("CAPACITY", "")
+	}
+	if classes {
+		column("OF CLASS", when)
 	}
 	column(unit, when)
 	if capacities {
@@ -161,6 +165,9 @@ func (x *Account) grid(names *output.Names, view View) *output.Grid {
 		}
 		if capacities {
 			cell(output.Number(candidate.Capacity))
+		}
+		if classes {
+			cell(strconv.Itoa(candidate.InClass))
 		}
 		cell(output.Number(candidate.Load))
 		if capacities {
@@ -291,6 +298,7 @@ func summary(rest []*strategy.Candidate) string {
 var legend = output.Legend{
 	"RATIO":    "load divided by capacity",
 	"PREFER":   "the strategy's preference for this member; higher is better",
+	"OF CLASS": "the member's partitions of this partition's class, which the strategy spreads first",
 	"OF TOPIC": "the member's partitions of this topic",
 	"BALANCE":  "the group's balance if the partition moved to this member",
 }

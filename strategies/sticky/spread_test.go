@@ -1,0 +1,149 @@
+package sticky_test
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"pgregory.net/rapid"
+
+	"github.com/assignkit/assignkit/internal/testkit/tune"
+	"github.com/assignkit/assignkit/strategies/sticky"
+	"github.com/assignkit/assignkit/strategy"
+	"github.com/assignkit/assignkit/strategy/strategytest"
+)
+
+var bySignal = sticky.ClassFunc(func(topic *strategy.Topic) []float64 { return topic.Signals["class"] })
+
+func drawClassified(t *rapid.T) *strategy.Group {
+	g := drawSmall(t)
+	for i := range g.Topics {
+		n := int(g.Topics[i].Partitions)
+		classes := rapid.SliceOfN(rapid.SampledFrom([]float64{0, 1, -2}), n, n).Draw(t, "classes")
+		g.Topics[i].Signals = map[string][]float64{"class": classes}
+	}
+	return g
+}
+
+func TestSpreadMatchesBruteForce(t *testing.T) {
+	matchBruteForce(t, sticky.Assignor{Spread: bySignal}, drawClassified)
+}
+
+func TestPartitionsOfUnknownClassStayWithTheirOwners(t *testing.T) {
+	property(t, tune.Cases(5_000), func(t *rapid.T) {
+		g := drawClassified(t)
+		for i := range g.Topics {
+			if rapid.Bool().Draw(t, "unmeasured") {
+				g.Topics[i].Signals = nil
+			}
+		}
+		table, err := strategy.Tabulate(g)
+		if err != nil {
+			t.Fatal(err)
+		}
+		a := sticky.Assignor{Spread: bySignal}
+
+		answer := assign(t, a, g)
+
+		unknown := false
+		for i, owner := range table.Owners(&answer) {
+			topic, _ := table.Locate(i)
+			if table.Group.Topics[topic].Signals != nil || len(table.Subscribers(topic)) == 0 {
+				continue
+			}
+			unknown = true
+			was := table.Keeper(i)
+			if owner < 0 || was >= 0 && !table.Group.Members[was].Draining && was != int(owner) {
+				t.Fatalf("%v goes from member %d to %d, want it to stay, or to get an owner", table.Name(i), was, owner)
+			}
+		}
+		m, err := table.MeasureFor(t.Context(), a, &answer)
+		if err != nil || m.Policy.Known == unknown || (answer.Stopped != "") != unknown || m.Misplaced > 0 {
+			t.Fatalf("metrics, Stopped, error = %+v, %q, %v, want a verdict only if every class is known (%v)",
+				m, answer.Stopped, err, !unknown)
+		}
+		if _, rounds, _ := settle(t, strategy.Cooperative(a), g); rounds > 2 {
+			t.Fatalf("settled in %d rounds, want at most 2", rounds)
+		}
+	})
+}
+
+// Derive looks at the totals, so it could claim that a move would be better.
+func TestSpreadExplainsEveryPartitionWithoutABetterOwner(t *testing.T) {
+	property(t, tune.Cases(2_000), func(t *rapid.T) {
+		g := drawClassified(t)
+		a := sticky.Assignor{Spread: bySignal}
+		if rapid.Bool().Draw(t, "constrained") {
+			a.Within = byParity
+		}
+		table, err := strategy.Tabulate(g)
+		if err != nil {
+			t.Fatal(err)
+		}
+		answer := assign(t, a, g)
+
+		for i := range table.Len() {
+			e, err := strategy.Explain(t.Context(), a, g, &answer, table.Name(i))
+			if err != nil || e.Decided == strategy.ObjectiveUnknown || e.Decided == strategy.ObjectiveBudget {
+				t.Fatalf("Explain(%v) = %+v, %v, want an objective", table.Name(i), e, err)
+			}
+			for _, c := range e.Members {
+				if c.Effect == strategy.EffectBetter {
+					t.Fatalf("Explain(%v) says %q, want no better owner", table.Name(i), c.Says)
+				}
+			}
+		}
+	})
+}
+
+func TestSpreadExplainsMoveByClass(t *testing.T) {
+	g := lopsided()
+	g.Topics[0].Signals = map[string][]float64{"class": {1, 1, 0, 0}}
+	a := sticky.Assignor{Spread: bySignal}
+	answer := assign(t, a, g)
+
+	for of, want := range map[strategy.TopicPartition]string{
+		{Topic: "busy", Partition: 1}: "m1 has busy-1 so that the class is even, which ranks above even totals. " +
+			"If m0 took busy-1, it would have 2 of that class and m1 would have 0. The class would be less even.",
+		{Topic: "idle", Partition: 1}: "m1 keeps idle-1, because the partition's class is not known.",
+	} {
+		e, err := strategy.Explain(t.Context(), a, g, &answer, of)
+
+		if err != nil || e.Why != want {
+			t.Errorf("Explain(%v) = %q, %v, want %q", of, e.Why, err, want)
+		}
+	}
+}
+
+func TestSpreadKeepsTheContract(t *testing.T) {
+	active := sticky.ClassFunc(func(topic *strategy.Topic) []float64 { return topic.Signals[strategy.SignalActive] })
+
+	strategytest.Options{Patience: time.Minute, Notes: t.Output()}.Run(t, func() strategy.Assignor {
+		return strategy.Cooperative(strategy.WithSignals(sticky.Assignor{Spread: active}, strategy.SignalActive))
+	})
+}
+
+func TestSpreadRefusesWhatItCannotDo(t *testing.T) {
+	limited := strategy.ConstraintsFunc(func(*strategy.Table) strategy.Constraints {
+		return strategy.Constraints{Limit: func(int) int { return 5 }}
+	})
+	short := sticky.ClassFunc(func(*strategy.Topic) []float64 { return []float64{1} })
+
+	for name, c := range map[string]struct {
+		assignor sticky.Assignor
+		want     string
+	}{
+		"per topic": {assignor: sticky.Assignor{Spread: bySignal, PerTopic: true}, want: "combined with PerTopic"},
+		"tolerance": {assignor: sticky.Assignor{Spread: bySignal, Tolerance: 1}, want: "Tolerance"},
+		"host":      {assignor: sticky.Assignor{Spread: bySignal, Host: "pod"}, want: "Host"},
+		"locality":  {assignor: sticky.Assignor{Spread: bySignal, Locality: true}, want: "Locality"},
+		"limit":     {assignor: sticky.Assignor{Spread: bySignal, Within: limited}, want: "Limit cannot be combined"},
+		"too few":   {assignor: sticky.Assignor{Spread: short}, want: `1 values for the 4 partitions of topic "busy"`},
+	} {
+		_, err := c.assignor.Assign(t.Context(), lopsided())
+
+		if err == nil || !strings.Contains(err.Error(), c.want) {
+			t.Errorf("%s: error = %v, want one with %q", name, err, c.want)
+		}
+	}
+}
