@@ -22,7 +22,7 @@ func (s *solver) place() (balance.Result, error) {
 	for i := range s.pools {
 		pool := &s.pools[i]
 		pool.count(counts)
-		if s.problem.MemberRack == nil || s.problem.RackStart == nil {
+		if s.problem.MemberRack == nil || s.problem.RackStart == nil || len(pool.Members) == 1 {
 			s.placeInOrder(pool, counts, result.Owner)
 			continue
 		}
@@ -109,7 +109,7 @@ func (s *solver) placeByRack(pool *pool, counts, owner []int32) (balance.Stage, 
 
 	// Each pool gets an equal part of the remaining budget. It must be
 	// positive, since 0 means the default and less means no limit.
-	budget := max(1, s.left/int64(len(s.pools)))
+	budget := max(1, s.left/s.shared)
 	result, err := balance.Solve(alone, balance.Options{Budget: budget})
 	if err != nil {
 		return balance.Complete, err

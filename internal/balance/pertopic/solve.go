@@ -85,6 +85,7 @@ type solver struct {
 	pools   []pool
 	members []member
 	left    int64 // the remaining budget
+	shared  int64 // the number of pools with several members
 }
 
 // A pool is a Pool with the solver's state for it.
@@ -136,6 +137,7 @@ func newSolver(problem *balance.Problem, pools []Pool) *solver {
 		if len(given.Members) > 0 && len(given.Partitions) > 0 {
 			given.Members = Readers(problem, given.Members)
 			s.pools = append(s.pools, pool{Pool: given, quota: s.divide(given)})
+			s.shared += int64(min(1, len(given.Members)-1))
 		}
 	}
 	return s

@@ -53,17 +53,34 @@ func (p *Problem) PoolOf(i int32) []int32 {
 func solveUnknownSpread(ctx context.Context, problem *Problem, options Options) (Result, error) {
 	counted := *problem
 	counted.Spread = nil
-	result, err := Solve(ctx, &counted, Options{MaxMoves: -1})
-
-	if err == nil && slices.ContainsFunc(problem.Spread, func(x float64) bool { return !math.IsNaN(x) }) {
-		pinned := *problem
-		pinned.Constrain(Constraints{Eligible: func(m, i int) bool {
-			return problem.Allows(m, i) && (!math.IsNaN(problem.Spread[i]) || result.Owner[i] == int32(m))
-		}})
-		result, _, err = solveExact(&pinned, options)
+	kept, err := Solve(ctx, &counted, Options{MaxMoves: -1})
+	if err != nil {
+		return Result{}, err
 	}
+
+	// A member's pinned partitions become a pool that only this member may own,
+	// so that they count for its total. NaN equals nothing, so no other pool has
+	// both a known and an unknown partition.
+	pools := slices.DeleteFunc(problem.pools(), func(pool pertopic.Pool) bool {
+		return math.IsNaN(problem.Spread[pool.Partitions[0]])
+	})
+	pinned := make([][]int32, problem.Members)
+	for i, owner := range kept.Owner {
+		if owner != None && math.IsNaN(problem.Spread[i]) {
+			pinned[owner] = append(pinned[owner], int32(i))
+		}
+	}
+	for member, partitions := range pinned {
+		pools = append(pools, pertopic.Pool{Partitions: partitions, Members: []int32{int32(member)}})
+	}
+
+	even, err := pertopic.Solve(&problem.Problem, pools, options.Even.Budget)
+	if err != nil {
+		return Result{}, err
+	}
+	result := problem.evenResult(even, nil)
 	result.Stopped = cmp.Or(result.Stopped, StoppedUnknownClass)
-	return result, err
+	return result, nil
 }
 
 // OptimumPerTopic is like [Optimum], for the objectives of package pertopic.
