@@ -95,12 +95,12 @@ func (d *decoder) locate(err error) error {
 // one step.
 func (d *decoder) references() error {
 	for _, n := range d.named {
-		if !d.topics[n.text] {
+		if !d.topics[n.Value] {
 			names := make([]string, 0, len(d.topics))
 			for name := range d.topics {
 				names = append(names, name)
 			}
-			return d.at(n, "no topic %q at any step%s", clip(n.text), nearest(n.text, sorted(names)))
+			return d.at(n, "no topic %q at any step%s", clip(n.Value), nearest(n.Value, sorted(names)))
 		}
 	}
 	return nil
@@ -108,7 +108,7 @@ func (d *decoder) references() error {
 
 // scenario decodes the whole file.
 func (d *decoder) scenario(root *node) (*Scenario, error) {
-	if root == nil || root.kind == null {
+	if root == nil || root.kind() == null {
 		return nil, &SyntaxError{File: d.file, Problem: "is empty: a scenario needs at least the field topics"}
 	}
 
@@ -131,7 +131,7 @@ func (d *decoder) scenario(root *node) (*Scenario, error) {
 		"strategy": func(v *node) (err error) {
 			scenario.Strategies, err = d.names(v, "a strategy")
 			for _, item := range items(v) {
-				position := fmt.Sprintf("%s:%d:%d", d.file, item.line, item.column)
+				position := fmt.Sprintf("%s:%d:%d", d.file, item.Line, item.Column)
 				scenario.strategiesAt = append(scenario.strategiesAt, position)
 			}
 			return err
@@ -182,21 +182,21 @@ const rulesHint = "; if this is a rules file, give it as the strategy rules:"
 // order of the file. Errors refer to the mapping as what.
 func (d *decoder) fields(value *node, what string, known map[string]func(v *node) error) error {
 	names := sorted(slices.Collect(maps.Keys(known)))
-	if value.kind != mapping {
+	if value.kind() != mapping {
 		return d.at(value, "%s must be a mapping of %s, not %s", what, strings.Join(names, ", "), value)
 	}
 
-	for _, field := range value.pairs {
-		decode, ok := known[field.key.text]
+	for _, field := range value.pairs() {
+		decode, ok := known[field.key.Value]
 		if !ok {
-			hint := nearest(field.key.text, names)
+			hint := nearest(field.key.Value, names)
 			if hint == "" {
 				hint = "; choose from " + strings.Join(names, ", ")
 			}
-			if what == aScenario && slices.Contains(rulesFields, field.key.text) {
+			if what == aScenario && slices.Contains(rulesFields, field.key.Value) {
 				hint += rulesHint + d.file
 			}
-			return d.at(field.key, "%s has no field %q%s", what, clip(field.key.text), hint)
+			return d.at(field.key, "%s has no field %q%s", what, clip(field.key.Value), hint)
 		}
 
 		if err := decode(field.value); err != nil {
@@ -209,22 +209,22 @@ func (d *decoder) fields(value *node, what string, known map[string]func(v *node
 // name decodes a non-empty string. It accepts an unquoted number as text.
 func (d *decoder) name(value *node, what string) (string, error) {
 	switch {
-	case value.kind != scalar:
+	case value.kind() != scalar:
 		return "", d.at(value, "%s must be a string, not %s", what, value)
-	case value.text == "":
+	case value.Value == "":
 		return "", d.at(value, "%s is empty", what)
-	case len(value.text) > MaxName:
+	case len(value.Value) > MaxName:
 		return "", d.at(value, "%s is longer than %d bytes", what, MaxName)
-	case strings.ContainsFunc(value.text, unicode.IsControl):
-		return "", d.at(value, "%s %q contains control characters", what, clip(value.text))
+	case strings.ContainsFunc(value.Value, unicode.IsControl):
+		return "", d.at(value, "%s %q contains control characters", what, clip(value.Value))
 	}
-	return value.text, nil
+	return value.Value, nil
 }
 
 // items returns a list's items. It treats any other value as a one-item list.
 func items(n *node) []*node {
-	if n.kind == list {
-		return n.items
+	if n.kind() == list {
+		return n.items()
 	}
 	return []*node{n}
 }
@@ -245,25 +245,25 @@ func (d *decoder) names(n *node, what string) ([]string, error) {
 
 // isCount reports whether a value is a bare number.
 func isCount(n *node) bool {
-	if n.kind != scalar || n.quoted {
+	if n.kind() != scalar || n.quoted() {
 		return false
 	}
 
 	// A number that is out of range still counts, so that it is rejected as a
 	// number and not taken for a name.
-	_, err := strconv.ParseFloat(strings.ReplaceAll(n.text, "_", ""), 64)
+	_, err := strconv.ParseFloat(strings.ReplaceAll(n.Value, "_", ""), 64)
 	return err == nil || errors.Is(err, strconv.ErrRange)
 }
 
 // number decodes a whole number within bounds.
 func (d *decoder) number(value *node, what string, least, most int64) (int64, error) {
-	if value.kind != scalar || value.quoted {
+	if value.kind() != scalar || value.quoted() {
 		return 0, d.at(value, "%s must be an integer, not %s", what, value)
 	}
 
 	// Accept only plain decimal numbers. In YAML, a leading zero may mean
 	// octal.
-	text := value.text
+	text := value.Value
 	digits := strings.TrimPrefix(text, "-")
 	if digits == "" || strings.Trim(digits, "0123456789") != "" {
 		return 0, d.at(value, "%s must be an integer, not %s", what, value)
@@ -281,13 +281,13 @@ func (d *decoder) number(value *node, what string, least, most int64) (int64, er
 
 // topicList decodes a mapping of topics, and records that they exist.
 func (d *decoder) topicList(value *node) ([]strategy.Topic, error) {
-	if value.kind != mapping {
+	if value.kind() != mapping {
 		return nil, d.at(value,
 			"topics must be a mapping of names to partition counts, such as {orders: 12}, not %s", value)
 	}
 
-	topics := make([]strategy.Topic, 0, len(value.pairs))
-	for _, entry := range value.pairs {
+	topics := make([]strategy.Topic, 0, len(value.Content)/2)
+	for _, entry := range value.pairs() {
 		name, err := d.name(entry.key, "a topic's name")
 		if err != nil {
 			return nil, err

@@ -11,19 +11,19 @@ import (
 
 // events decodes the list of events.
 func (d *decoder) events(value *node) ([]Event, error) {
-	if value.kind == null {
+	if value.kind() == null {
 		return nil, nil
 	}
-	if value.kind != list {
+	if value.kind() != list {
 		return nil, d.at(value, "events must be a list, such as [join: 1], not %s", value)
 	}
 	// The initial assignment takes one of the steps.
-	if len(value.items) >= MaxSteps {
+	if len(value.Content) >= MaxSteps {
 		return nil, d.at(value, "more than %d steps in all", MaxSteps)
 	}
 
-	events := make([]Event, 0, len(value.items))
-	for _, item := range value.items {
+	events := make([]Event, 0, len(value.Content))
+	for _, item := range value.items() {
 		event, err := d.event(item)
 		if err != nil {
 			return nil, err
@@ -53,30 +53,30 @@ func (d *decoder) event(item *node) (Event, error) {
 	names := sorted(slices.Collect(maps.Keys(eventKinds)))
 	d.begin(item)
 	switch {
-	case item.kind != mapping:
+	case item.kind() != mapping:
 		return nil, d.at(item, "an event must be one of %s, followed by a value, not %s",
 			strings.Join(names, ", "), item)
-	case len(item.pairs) != 1:
+	case len(item.pairs()) != 1:
 		position := item
-		if len(item.pairs) > 1 {
-			position = item.pairs[1].key
+		if len(item.pairs()) > 1 {
+			position = item.pairs()[1].key
 		}
 		return nil, d.at(position, "an event must have exactly one of %s; this has %d fields",
-			strings.Join(names, ", "), len(item.pairs))
+			strings.Join(names, ", "), len(item.pairs()))
 	}
 
-	entry := item.pairs[0]
-	decode, ok := eventKinds[entry.key.text]
+	entry := item.pairs()[0]
+	decode, ok := eventKinds[entry.key.Value]
 	if !ok {
-		hint := nearest(entry.key.text, names)
+		hint := nearest(entry.key.Value, names)
 		if hint == "" {
 			hint = "; choose from " + strings.Join(names, ", ")
 		}
-		return nil, d.at(entry.key, "no event %q%s", clip(entry.key.text), hint)
+		return nil, d.at(entry.key, "no event %q%s", clip(entry.key.Value), hint)
 	}
 
-	if entry.value.kind == null {
-		return nil, d.at(entry.value, "%s needs a value", entry.key.text)
+	if entry.value.kind() == null {
+		return nil, d.at(entry.value, "%s needs a value", entry.key.Value)
 	}
 	return decode(d, entry.value)
 }
@@ -117,10 +117,10 @@ func (d *decoder) join(value *node) (Event, error) {
 		return Join{Count: int(count)}, err
 	}
 
-	if value.kind == scalar && podFlag.MatchString(value.text) {
-		return nil, d.at(value, "%q is the syntax of --join; add a pod as {count: 4, host: new}", clip(value.text))
+	if value.kind() == scalar && podFlag.MatchString(value.Value) {
+		return nil, d.at(value, "%q is the syntax of --join; add a pod as {count: 4, host: new}", clip(value.Value))
 	}
-	if slices.ContainsFunc(value.pairs, func(field pair) bool { return field.key.text == "count" }) {
+	if slices.ContainsFunc(value.pairs(), func(field pair) bool { return field.key.Value == "count" }) {
 		return d.countedJoin(value)
 	}
 
@@ -156,7 +156,7 @@ func (d *decoder) countedJoin(value *node) (Event, error) {
 
 // deploy decodes a Deploy event from its fields, or from patterns alone.
 func (d *decoder) deploy(value *node) (Event, error) {
-	if value.kind != mapping {
+	if value.kind() != mapping {
 		patterns, err := d.patterns(value, "deploy")
 		return Deploy{Members: patterns}, err
 	}
@@ -191,30 +191,30 @@ func (d *decoder) deploy(value *node) (Event, error) {
 
 // grow decodes a Grow event.
 func (d *decoder) grow(value *node) (Event, error) {
-	if value.kind != mapping || len(value.pairs) == 0 {
+	if value.kind() != mapping || len(value.pairs()) == 0 {
 		return nil, d.at(value, "grow must be a mapping of topics to their new partition counts, not %s", value)
 	}
 
-	event := Grow{Topics: make(map[string]int32, len(value.pairs))}
-	for _, entry := range value.pairs {
+	event := Grow{Topics: make(map[string]int32, len(value.Content)/2)}
+	for _, entry := range value.pairs() {
 		count := *entry.value
-		count.text = strings.TrimPrefix(count.text, "+")
+		count.Value = strings.TrimPrefix(count.Value, "+")
 		partitions, err := d.number(&count, "a number of partitions", 0, strategy.MaxPartitions)
 		if err != nil {
 			return nil, err
 		}
-		d.subject(entry.key.text, entry.value)
+		d.subject(entry.key.Value, entry.value)
 
 		// A plain number is the new count, and one with a plus sign an
 		// increase.
-		if count.text == entry.value.text {
-			event.Topics[entry.key.text] = int32(partitions)
+		if count.Value == entry.value.Value {
+			event.Topics[entry.key.Value] = int32(partitions)
 			continue
 		}
 		if event.By == nil {
 			event.By = map[string]int32{}
 		}
-		event.By[entry.key.text] = int32(partitions)
+		event.By[entry.key.Value] = int32(partitions)
 	}
 	return event, nil
 }
@@ -228,12 +228,12 @@ func (d *decoder) delete(value *node) (Event, error) {
 		return nil, d.at(value, "delete names no topics")
 	}
 
-	if value.kind == list {
-		for _, item := range value.items {
-			d.subject(item.text, item)
+	if value.kind() == list {
+		for _, item := range value.items() {
+			d.subject(item.Value, item)
 		}
 	} else {
-		d.subject(value.text, value)
+		d.subject(value.Value, value)
 	}
 	return Delete{Topics: topics}, nil
 }
@@ -256,8 +256,8 @@ func (d *decoder) set(value *node) (Event, error) {
 		"labels": func(v *node) (err error) { event.Labels, err = d.labels(v); return err },
 		"uptime": func(v *node) error {
 			// A plus sign means an increase in grow, but would be ignored here.
-			if strings.HasPrefix(v.text, "+") {
-				return d.at(v, "uptime %s: give the new value, not an increase", clip(v.text))
+			if strings.HasPrefix(v.Value, "+") {
+				return d.at(v, "uptime %s: give the new value, not an increase", clip(v.Value))
 			}
 			uptime, err := d.uptime(v)
 			event.Uptime = &uptime

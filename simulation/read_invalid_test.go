@@ -92,7 +92,7 @@ func TestReadRefusesInvalidOrUnsupportedYAML(t *testing.T) {
 		{text: "<<: {a: 1}\ntopics: 1", want: "x:1:1: merge keys are not supported in scenarios"},
 		{text: "a: !!int 1\ntopics: 1", want: "x:1:4: tags are not supported; quote a string that begins with !"},
 		{text: "%YAML 1.2\n---\na: 1", want: "x:1:1: found incompatible YAML document"},
-		{text: "[a]: 1\ntopics: 1", want: "x:1:1: a key must be a string, not a list"},
+		{text: "topics: 1\n[a]: 1", want: "x:2:1: a key must be a string, not a list"},
 		{text: "{[a]: 1, topics: 1}", want: "x:1:2: a key must be a string, not a list"},
 		{text: "[a b: c]", want: "x:1:1: not a scenario: found a list" + expectedFields},
 		{

@@ -21,19 +21,19 @@ func (d *decoder) members(value *node, initial bool) (members []strategy.Member,
 		return NewMembers(nil, int(count)), nil, err
 	}
 
-	items := value.items
-	if value.kind != list {
+	items := value.items()
+	if value.kind() != list {
 		if initial {
 			return nil, nil, d.at(value, "members must be a list or a number, not %s", value)
 		}
 		items = []*node{value}
 
 		// Split "a, b" into two members, as the --join flag does.
-		if value.kind == scalar && !value.quoted {
+		if value.kind() == scalar && !value.quoted() {
 			items = nil
-			for id := range strings.SplitSeq(value.text, ",") {
+			for id := range strings.SplitSeq(value.Value, ",") {
 				item := *value
-				item.text = strings.TrimSpace(id)
+				item.Value = strings.TrimSpace(id)
 				items = append(items, &item)
 			}
 		}
@@ -69,11 +69,11 @@ type hostedMember struct {
 // member decodes a member from its fields, or from its id alone.
 func (d *decoder) member(value *node) (hostedMember, error) {
 	member := hostedMember{Generation: strategy.NoGeneration}
-	if value.kind == scalar {
+	if value.kind() == scalar {
 		if hasProperty(value) {
 			return member, d.at(value,
 				"%q is not a member's id; describe a member as {id: c, rack: a, labels: {tier: gold}}",
-				clip(value.text))
+				clip(value.Value))
 		}
 		id, err := d.name(value, "a member's id")
 		d.subject(id, value)
@@ -167,8 +167,8 @@ var property = regexp.MustCompile(`(^|[,;\s])(rack|capacity|topics|instance|upti
 // hasProperty reports whether a bare id has a property in it. A quoted id is
 // literal, unless the property follows a comma.
 func hasProperty(n *node) bool {
-	text := n.text
-	if n.quoted {
+	text := n.Value
+	if n.quoted() {
 		_, text, _ = strings.Cut(text, ",")
 	}
 	return property.MatchString(text)
@@ -182,7 +182,7 @@ func (d *decoder) capacity(n *node) (int32, error) {
 // subscription decodes a member's topics. [decoder.references] later checks
 // that they exist.
 func (d *decoder) subscription(value *node) ([]string, error) {
-	if value.kind == null {
+	if value.kind() == null {
 		return nil, d.at(value, "topics has no value; omit it to subscribe to all topics, or write topics: [] for none")
 	}
 
@@ -195,16 +195,16 @@ func (d *decoder) subscription(value *node) ([]string, error) {
 }
 
 func (d *decoder) labels(value *node) (map[string]string, error) {
-	if value.kind != mapping {
+	if value.kind() != mapping {
 		return nil, d.at(value, "labels must be a mapping of names to strings, not %s", value)
 	}
 
-	labels := make(map[string]string, len(value.pairs))
-	for _, label := range value.pairs {
-		if label.value.kind != scalar {
-			return nil, d.at(label.value, "label %s must be a string, not %s", clip(label.key.text), label.value)
+	labels := make(map[string]string, len(value.Content)/2)
+	for _, label := range value.pairs() {
+		if label.value.kind() != scalar {
+			return nil, d.at(label.value, "label %s must be a string, not %s", clip(label.key.Value), label.value)
 		}
-		labels[label.key.text] = label.value.text
+		labels[label.key.Value] = label.value.Value
 	}
 	return labels, nil
 }
@@ -212,18 +212,18 @@ func (d *decoder) labels(value *node) (map[string]string, error) {
 // owned decodes the partitions that a member claims to own. It accepts
 // nonexistent partitions, because a claim may be stale.
 func (d *decoder) owned(value *node) ([]strategy.TopicPartitions, error) {
-	if value.kind != mapping {
+	if value.kind() != mapping {
 		return nil, d.at(value, "owned must be a mapping of topics to lists of partitions, not %s", value)
 	}
 
 	var owned []strategy.TopicPartitions
-	for _, entry := range value.pairs {
-		if entry.value.kind != list {
+	for _, entry := range value.pairs() {
+		if entry.value.kind() != list {
 			return nil, d.at(entry.value, "owned partitions of %s must be a list, not %s",
-				clip(entry.key.text), entry.value)
+				clip(entry.key.Value), entry.value)
 		}
-		partitions := make([]int32, len(entry.value.items))
-		for i, item := range entry.value.items {
+		partitions := make([]int32, len(entry.value.Content))
+		for i, item := range entry.value.items() {
 			partition, err := d.number(item, "a partition", 0, strategy.MaxPartitions-1)
 			if err != nil {
 				return nil, err
@@ -236,7 +236,7 @@ func (d *decoder) owned(value *node) ([]strategy.TopicPartitions, error) {
 		if len(partitions) > 0 {
 			slices.Sort(partitions)
 			partitions = slices.Compact(partitions)
-			owned = append(owned, strategy.TopicPartitions{Topic: entry.key.text, Partitions: partitions})
+			owned = append(owned, strategy.TopicPartitions{Topic: entry.key.Value, Partitions: partitions})
 		}
 	}
 
@@ -250,8 +250,8 @@ func (d *decoder) uptime(value *node) (time.Duration, error) {
 	if seconds, ok := float(value); ok && seconds >= 0 && seconds < math.MaxInt64/float64(time.Second) {
 		return time.Duration(math.Round(seconds * float64(time.Second))), nil
 	}
-	if value.kind == scalar {
-		if duration, err := time.ParseDuration(value.text); err == nil && duration >= 0 {
+	if value.kind() == scalar {
+		if duration, err := time.ParseDuration(value.Value); err == nil && duration >= 0 {
 			return duration, nil
 		}
 	}

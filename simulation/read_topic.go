@@ -14,7 +14,7 @@ func (d *decoder) topic(name string, value *node) (strategy.Topic, error) {
 		topic.Partitions = int32(parsed)
 		return err
 	}
-	if value.kind != mapping {
+	if value.kind() != mapping {
 		err := decodeCount(value)
 		return topic, err
 	}
@@ -65,12 +65,12 @@ func perPartition[T any](
 	d *decoder, value *node, what string, topic *strategy.Topic, decode func(*decoder, *node) (T, error),
 ) ([]T, error) {
 	switch {
-	case value.kind != list:
+	case value.kind() != list:
 		return nil, d.at(value, "%s must be a list with an item for each partition, not %s", what, value)
-	case len(value.items) == 0 || topic.Partitions == 0:
+	case len(value.Content) == 0 || topic.Partitions == 0:
 		return nil, nil
-	case len(value.items) > int(topic.Partitions):
-		return nil, d.at(value, "%s has %d items for %d partitions", what, len(value.items), topic.Partitions)
+	case len(value.Content) > int(topic.Partitions):
+		return nil, d.at(value, "%s has %d items for %d partitions", what, len(value.Content), topic.Partitions)
 	}
 
 	// Check the limit before allocating: a short list can stand for very many
@@ -81,21 +81,21 @@ func perPartition[T any](
 	}
 
 	out := make([]T, topic.Partitions)
-	for i, item := range value.items {
+	for i, item := range value.items() {
 		decoded, err := decode(d, item)
 		if err != nil {
 			return nil, err
 		}
 		out[i] = decoded
 	}
-	for i := len(value.items); i < len(out); i++ {
-		out[i] = out[i-len(value.items)]
+	for i := len(value.Content); i < len(out); i++ {
+		out[i] = out[i-len(value.Content)]
 	}
 	return out, nil
 }
 
 func (d *decoder) racks(n *node) ([]string, error) {
-	if n.kind != list {
+	if n.kind() != list {
 		return nil, d.at(n, "the racks of a partition must be a list, not %s", n)
 	}
 	return d.names(n, "a rack")
@@ -110,16 +110,16 @@ func (d *decoder) weight(n *node) (float64, error) {
 
 // float parses an unquoted number.
 func float(n *node) (float64, bool) {
-	if n.kind != scalar || n.quoted {
+	if n.kind() != scalar || n.quoted() {
 		return 0, false
 	}
-	x, err := strconv.ParseFloat(n.text, 64)
+	x, err := strconv.ParseFloat(n.Value, 64)
 	return x, err == nil
 }
 
 // leaderRack decodes a rack; null means unknown.
 func (d *decoder) leaderRack(n *node) (string, error) {
-	if n.kind == null {
+	if n.kind() == null {
 		return "", nil
 	}
 	return d.name(n, "a rack")
@@ -140,11 +140,11 @@ func (d *decoder) topicSignals(n *node, topic *strategy.Topic) (map[string][]flo
 
 // eachSignal calls decode for each entry of a mapping keyed by signal name.
 func (d *decoder) eachSignal(value *node, decode func(name string, v *node) error) error {
-	if value.kind != mapping {
+	if value.kind() != mapping {
 		return d.at(value, "signals must be a mapping of names to values, not %s", value)
 	}
 
-	for _, entry := range value.pairs {
+	for _, entry := range value.pairs() {
 		name, err := d.name(entry.key, "a signal's name")
 		if err != nil {
 			return err
@@ -165,12 +165,12 @@ func (d *decoder) signal(n *node) (float64, error) {
 
 // measure decodes a Measure event.
 func (d *decoder) measure(value *node) (Event, error) {
-	if value.kind != mapping || len(value.pairs) == 0 {
+	if value.kind() != mapping || len(value.pairs()) == 0 {
 		return nil, d.at(value, "measure must be a mapping of topics to their weights and signals, not %s", value)
 	}
 
-	event := Measure{Topics: make(map[string]Measured, len(value.pairs))}
-	for _, topic := range value.pairs {
+	event := Measure{Topics: make(map[string]Measured, len(value.Content)/2)}
+	for _, topic := range value.pairs() {
 		var measured Measured
 		err := d.fields(topic.value, "a measurement", map[string]func(v *node) error{
 			"weights": func(v *node) (err error) {
@@ -189,18 +189,18 @@ func (d *decoder) measure(value *node) (Event, error) {
 			return nil, err
 		}
 
-		d.subject(topic.key.text, topic.key)
-		event.Topics[topic.key.text] = measured
+		d.subject(topic.key.Value, topic.key)
+		event.Topics[topic.key.Value] = measured
 	}
 	return event, nil
 }
 
 // numbers decodes a list of values, or a mapping from partition to value.
 func (d *decoder) numbers(value *node, what string, decode func(*decoder, *node) (float64, error)) (Numbers, error) {
-	switch value.kind {
+	switch value.kind() {
 	case list:
-		all := make([]float64, len(value.items))
-		for i, item := range value.items {
+		all := make([]float64, len(value.Content))
+		for i, item := range value.items() {
 			decoded, err := decode(d, item)
 			if err != nil {
 				return Numbers{}, err
@@ -209,8 +209,8 @@ func (d *decoder) numbers(value *node, what string, decode func(*decoder, *node)
 		}
 		return Numbers{All: all}, nil
 	case mapping:
-		some := make(map[int32]float64, len(value.pairs))
-		for _, entry := range value.pairs {
+		some := make(map[int32]float64, len(value.Content)/2)
+		for _, entry := range value.pairs() {
 			partition, err := d.number(entry.key, "a partition", 0, strategy.MaxPartitions-1)
 			if err != nil {
 				return Numbers{}, err
@@ -229,20 +229,20 @@ func (d *decoder) numbers(value *node, what string, decode func(*decoder, *node)
 
 // relocate decodes the new racks of partitions, by topic.
 func (d *decoder) relocate(value *node) (Event, error) {
-	if value.kind != mapping || len(value.pairs) == 0 {
+	if value.kind() != mapping || len(value.pairs()) == 0 {
 		return nil, d.at(value, "relocate must be a mapping of topics to partitions, not %s", value)
 	}
 
-	event := Relocate{Topics: make(map[string]map[int32][]string, len(value.pairs))}
-	for _, topic := range value.pairs {
-		if topic.value.kind != mapping {
+	event := Relocate{Topics: make(map[string]map[int32][]string, len(value.Content)/2)}
+	for _, topic := range value.pairs() {
+		if topic.value.kind() != mapping {
 			return nil, d.at(topic.value,
 				"relocate: topic %q must be a mapping of partitions to racks, such as {0: [a, b]}, not %s",
-				clip(topic.key.text), topic.value)
+				clip(topic.key.Value), topic.value)
 		}
 
-		racks := make(map[int32][]string, len(topic.value.pairs))
-		for _, entry := range topic.value.pairs {
+		racks := make(map[int32][]string, len(topic.value.Content)/2)
+		for _, entry := range topic.value.pairs() {
 			partition, err := d.number(entry.key, "a partition", 0, strategy.MaxPartitions-1)
 			if err != nil {
 				return nil, err
@@ -253,8 +253,8 @@ func (d *decoder) relocate(value *node) (Event, error) {
 			}
 		}
 
-		d.subject(topic.key.text, topic.key)
-		event.Topics[topic.key.text] = racks
+		d.subject(topic.key.Value, topic.key)
+		event.Topics[topic.key.Value] = racks
 	}
 	return event, nil
 }

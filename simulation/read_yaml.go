@@ -19,18 +19,9 @@ import (
 	"github.com/assignkit/assignkit/internal/words"
 )
 
-// A node is a value in a YAML document, with its position in the file.
-type node struct {
-	kind         kind
-	line, column int
-	text         string  // a scalar's value
-	quoted       bool    // a quoted or block scalar, which is always a string
-	comment      string  // the comment after an unquoted scalar
-	items        []*node // a list's items
-	pairs        []pair  // a mapping's entries
-
-	origin *yaml.Node // the YAML library's node, for a scalar
-}
+// A node is a value in a YAML document, with its position in the file. It is
+// the library's own node, because a copy of a large tree takes too much memory.
+type node yaml.Node
 
 type pair struct{ key, value *node }
 
@@ -43,24 +34,65 @@ const (
 	mapping
 )
 
+func (n *node) kind() kind {
+	switch {
+	case n.Kind == yaml.MappingNode:
+		return mapping
+	case n.Kind == yaml.SequenceNode:
+		return list
+	case (*yaml.Node)(n).ShortTag() == "!!null":
+		return null
+	}
+	return scalar
+}
+
+// quoted reports whether n is a quoted or block scalar, which is always a string.
+func (n *node) quoted() bool {
+	return n.Style&(yaml.SingleQuotedStyle|yaml.DoubleQuotedStyle|yaml.LiteralStyle|yaml.FoldedStyle) != 0
+}
+
+// items returns a list's items, or nil for any other value.
+func (n *node) items() (items []*node) {
+	if n.kind() != list {
+		return nil
+	}
+	items = slices.Grow(items, len(n.Content))
+	for _, item := range n.Content {
+		items = append(items, (*node)(item))
+	}
+	return items
+}
+
+// pairs returns a mapping's entries, or nil for any other value.
+func (n *node) pairs() (pairs []pair) {
+	if n.kind() != mapping {
+		return nil
+	}
+	pairs = slices.Grow(pairs, len(n.Content)/2)
+	for entry := range slices.Chunk(n.Content, 2) {
+		pairs = append(pairs, pair{(*node)(entry[0]), (*node)(entry[1])})
+	}
+	return pairs
+}
+
 // String describes the value for an error message.
 func (n *node) String() string {
-	switch n.kind {
+	switch n.kind() {
 	case null:
 		return "nothing"
 	case list:
 		return "a list"
 	case mapping:
-		if len(n.pairs) == 0 {
+		if len(n.pairs()) == 0 {
 			return "an empty mapping"
 		}
 		return "a mapping"
 	}
 
-	if n.quoted {
-		return fmt.Sprintf("%q", clip(n.text))
+	if n.quoted() {
+		return fmt.Sprintf("%q", clip(n.Value))
 	}
-	return clip(n.text)
+	return clip(n.Value)
 }
 
 // clip truncates a value for an error message.
@@ -90,7 +122,7 @@ func (s *source) whole(format string, args ...any) error {
 
 // at returns a SyntaxError at the position of a node.
 func (s *source) at(n *node, format string, args ...any) error {
-	return s.fail(n.line, n.column, format, args...)
+	return s.fail(n.Line, n.Column, format, args...)
 }
 
 // line returns a line of the file, counted from 1. It returns "" if the line
@@ -181,7 +213,7 @@ func (s *source) parse() (*node, error) {
 	if err := s.checkFormat(root); err != nil {
 		return nil, err
 	}
-	return s.node(root)
+	return (*node)(root), s.check(root)
 }
 
 var format = strictyaml.Format{
@@ -234,62 +266,38 @@ func (s *source) reader() strictyaml.Reader {
 	return strictyaml.Reader{Fail: s.fail, Depth: maxNesting}
 }
 
-// node converts a YAML library node. The loader has already limited its depth.
-func (s *source) node(parsed *yaml.Node) (*node, error) {
-	converted := &node{line: parsed.Line, column: parsed.Column}
-	if err := s.reader().Plain(parsed); err != nil {
-		return nil, err
-	}
-
-	switch parsed.Kind {
-	case yaml.MappingNode:
-		converted.kind = mapping
-		err := s.reader().Each(parsed, func(key, value *yaml.Node) error { return s.addPair(converted, key, value) })
-		return converted, err
-	case yaml.SequenceNode:
-		converted.kind = list
-		for _, child := range parsed.Content {
-			item, err := s.node(child)
-			if err != nil {
-				return nil, err
-			}
-			converted.items = append(converted.items, item)
-		}
-	case yaml.ScalarNode:
-		const quotedStyles = yaml.SingleQuotedStyle | yaml.DoubleQuotedStyle | yaml.LiteralStyle | yaml.FoldedStyle
-		converted.text = parsed.Value
-		converted.origin = parsed
-		converted.quoted = parsed.Style&quotedStyles != 0
-		if !converted.quoted {
-			// The comment may be the rest of an assertion that contains " #".
-			converted.comment = parsed.LineComment
-		}
-		if parsed.ShortTag() == "!!null" {
-			converted.kind = null
-			converted.text = ""
-		}
-	default:
-		return nil, s.at(converted, "unsupported kind of YAML node")
-	}
-
-	return converted, nil
-}
-
-// addPair converts an entry of a mapping, and appends it to parent.
-func (s *source) addPair(parent *node, yamlKey, yamlValue *yaml.Node) error {
-	if yamlKey.ShortTag() == "!!merge" {
-		return s.fail(yamlKey.Line, yamlKey.Column, "merge keys are not supported in scenarios")
-	}
-
-	key, err := s.node(yamlKey)
-	if err != nil {
+// check rejects what scenarios do not support, in a value and its children. It
+// also empties the text of each null. The loader has already limited the depth.
+func (s *source) check(value *yaml.Node) error {
+	if err := s.reader().Plain(value); err != nil {
 		return err
 	}
-	if key.kind != scalar {
-		return s.at(key, "a key must be a string, not %s", key)
-	}
 
-	value, err := s.node(yamlValue)
-	parent.pairs = append(parent.pairs, pair{key, value})
-	return err
+	switch (*node)(value).kind() {
+	case mapping:
+		return s.reader().Each(value, s.checkPair)
+	case list:
+		for _, item := range value.Content {
+			if err := s.check(item); err != nil {
+				return err
+			}
+		}
+	case null:
+		value.Value = ""
+	}
+	return nil
+}
+
+// checkPair checks an entry of a mapping.
+func (s *source) checkPair(key, value *yaml.Node) error {
+	if key.ShortTag() == "!!merge" {
+		return s.fail(key.Line, key.Column, "merge keys are not supported in scenarios")
+	}
+	if err := s.check(key); err != nil {
+		return err
+	}
+	if name := (*node)(key); name.kind() != scalar {
+		return s.at(name, "a key must be a string, not %s", name)
+	}
+	return s.check(value)
 }

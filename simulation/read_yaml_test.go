@@ -2,6 +2,7 @@ package simulation
 
 import (
 	"fmt"
+	"runtime"
 	"strings"
 	"testing"
 
@@ -58,10 +59,10 @@ func TestParseIsBounded(t *testing.T) {
 
 func depth(n *node) int {
 	most := 0
-	for _, item := range n.items {
+	for _, item := range n.items() {
 		most = max(most, depth(item))
 	}
-	for _, p := range n.pairs {
+	for _, p := range n.pairs() {
 		most = max(most, depth(p.value))
 	}
 	return most + 1
@@ -95,12 +96,60 @@ func TestParseAcceptsEveryKindOfScalar(t *testing.T) {
 
 		root, err := src.parse()
 
-		if err != nil || len(root.pairs) != 1 {
+		if err != nil || len(root.pairs()) != 1 {
 			t.Errorf("parse(%q) = %+v, %v, want a mapping with one key", src.text, root, err)
 			continue
 		}
-		if kind := root.pairs[0].value.kind; kind > null {
+		if kind := root.pairs()[0].value.kind(); kind > null {
 			t.Errorf("parse(%q): kind of the value = %v, want a scalar or null", src.text, kind)
+		}
+	}
+}
+
+// The bytes allocated are an upper bound of the memory in use.
+func TestRefusingManyKeysAllocatesLittle(t *testing.T) {
+	tune.NoRace(t, "the race detector allocates too")
+	const keys, mostPerKey = 50_000, 850
+	pairs := func(format string) string {
+		var text strings.Builder
+		for i := range keys {
+			fmt.Fprintf(&text, format, i)
+		}
+		return text.String()
+	}
+	for name, text := range map[string]string{
+		"block":               "topics: {t: 1}\n" + pairs("k%d: 1\n"),
+		"flow":                "{topics: {t: 1}" + pairs(", k%d: 1") + "}",
+		"JSON":                `{"topics":{"t":1}` + pairs(`,"k%d":1`) + "}",
+		"flow after a marker": "# comment\n---\n\n  {topics: {t: 1}" + pairs(",\n  k%d: 1") + "}",
+		"JSON list":           "[1" + pairs(",%d,1") + "]",
+	} {
+		var before, after runtime.MemStats
+		runtime.ReadMemStats(&before)
+
+		_, err := Read("x", strings.NewReader(text))
+
+		runtime.ReadMemStats(&after)
+		perKey := (after.TotalAlloc - before.TotalAlloc) / keys
+		if err == nil || perKey > mostPerKey {
+			t.Errorf("%s: Read() = %v with %d bytes per key, want an error and at most %d", name, err, perKey, mostPerKey)
+		}
+	}
+}
+
+func TestErrorsInFlowDocumentsHaveTheirPosition(t *testing.T) {
+	for name, test := range map[string]struct{ text, want string }{
+		"the root":       {text: "{members: 1}", want: "x:1:1: there are no topics"},
+		"the first line": {text: "{topics: {t: x}}", want: "x:1:14: "},
+		"a later line":   {text: "{\n topics: {t: x}}", want: "x:2:14: "},
+		"after a marker": {text: "# a --- b\n---\n {topics: {t: x}}", want: "x:3:15: "},
+		"bad syntax":     {text: "{topics: {t: 1]}", want: "x:1:15: while parsing a flow mapping that begins in line 1, column 10"},
+		"two documents":  {text: "---\n---\n{topics: {t: 1}}", want: "x:2:1: unexpected second YAML document"},
+	} {
+		_, err := Read("x", strings.NewReader(test.text))
+
+		if err == nil || !strings.HasPrefix(err.Error(), test.want) {
+			t.Errorf("%s: Read(%q) = %v, want %s", name, test.text, err, test.want)
 		}
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -44,14 +45,24 @@ func (r Reader) Load(text []byte) (*yaml.Node, error) {
 	if r.Depth > 0 {
 		options = append(options, yaml.WithPlugin(loaderlimits.New(loaderlimits.DepthValue(r.Depth))))
 	}
+
+	// A bracket at the start of a line might begin a key, so the library keeps
+	// every token until the bracket closes. That takes several times the memory
+	// of the nodes. No key can begin on the line of a document marker.
+	marked := flowRoot.ReplaceAll(text, []byte("${before}${after}"+marker+"${bracket}"))
+
 	var first, second yaml.Node
-	loader, err := yaml.NewLoader(bytes.NewReader(text), options...)
+	loader, err := yaml.NewLoader(bytes.NewReader(marked), options...)
 	if err == nil {
 		err = loader.Load(&first)
 	}
 	if err == nil {
 		err = loader.Load(&second)
 	}
+	if start := flowRoot.Find(text); start != nil {
+		restoreColumns(1+bytes.Count(start, []byte("\n")), &first, err)
+	}
+
 	switch {
 	case err == nil:
 		return nil, r.At(&second, "unexpected second YAML document")
@@ -61,6 +72,32 @@ func (r Reader) Load(text []byte) (*yaml.Node, error) {
 		return nil, nil
 	}
 	return first.Content[0], nil
+}
+
+const marker = "--- "
+
+// flowRoot matches the start of a document that is in braces or brackets, as
+// JSON is. Comments may stand before and after the document's own marker.
+var flowRoot = regexp.MustCompile(
+	`(?m)\A(?<before>(?:\s*#.*\n)*\s*?)(?:^---\r?$)?(?<after>(?:\s*#.*\n)*\s*?)^(?<bracket> *[\[{])`)
+
+// restoreColumns undoes the shift that a marker has caused on one line, in a
+// tree and in a syntax error.
+func restoreColumns(markedLine int, tree *yaml.Node, err error) {
+	restore := func(line int, column *int) {
+		if line == markedLine && *column > len(marker) {
+			*column -= len(marker)
+		}
+	}
+	if failure, ok := errors.AsType[*yaml.LoadError](err); ok {
+		restore(failure.Mark.Line, &failure.Mark.Column)
+		restore(failure.ContextMark.Line, &failure.ContextMark.Column)
+	}
+
+	restore(tree.Line, &tree.Column)
+	for _, child := range tree.Content {
+		restoreColumns(markedLine, child, nil)
+	}
 }
 
 // Explain converts an error that the YAML library returned for text.
