@@ -68,6 +68,8 @@ func explain(message string, opts Options) (problem, hint string) {
 	switch {
 	case strings.HasSuffix(message, "integer divide by zero"), message == errZeroDivisor.Error():
 		return errZeroDivisor.Error(), "test the divisor first, or use max(divisor, 1)"
+	case strings.HasPrefix(message, "reflect.Value.MapIndex"):
+		return textKeys, "convert this key with string(...)"
 	case nilValue.MatchString(message):
 		return plainTypes(message), "a value is nil: give it a default with ??"
 	case strings.HasPrefix(message, "cannot use "), strings.HasPrefix(message, "invalid operation: "):

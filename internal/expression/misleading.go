@@ -76,6 +76,8 @@ func (l lets) uses(root ast.Node, matches func(ast.Node) bool) bool {
 // Visit implements [ast.Visitor].
 func (r *reader) Visit(node *ast.Node) {
 	switch n := (*node).(type) {
+	case *ast.MemberNode:
+		r.checkIndex(n.Node, n.Property)
 	case *ast.SequenceNode:
 		r.refuse(n.Nodes[0].Location().From, `only the part after the last ";" counts`,
 			"join conditions with &&, or remove the other parts")
@@ -93,6 +95,19 @@ func (r *reader) Visit(node *ast.Node) {
 		case "<", "<=", ">", ">=":
 			r.checkComparison(n)
 		}
+	}
+}
+
+const textKeys = "the keys of a mapping are text"
+
+// checkIndex refuses a number or a boolean as the key of a nested mapping, whose
+// type the expr library does not know. A list takes a number, so the check
+// leaves a holder that may be a list to the evaluation.
+func (r *reader) checkIndex(holder, key ast.Node) {
+	isList := func(n ast.Node) bool { return is[*ast.ArrayNode](n) || n.Type().Kind() == reflect.Slice }
+	mayBeText := !isScalar(key.Type()) || key.Type().Kind() == reflect.String
+	if !mayBeText && r.lets.uses(holder, is[*ast.MapNode]) && !r.lets.uses(holder, isList) {
+		r.refuse(key.Location().From, textKeys+", not "+typeName(key.Type()), "write string("+brief(key.String())+")")
 	}
 }
 

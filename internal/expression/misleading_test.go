@@ -126,6 +126,18 @@ var misreadings = []struct{ field, want string }{
 	{`assert: unassigned + 1 in 2..2 && unassigned in 0..1 && first([]) not in 0..1`, quiet},
 	{`eligible: number(member.labels, "cpu", 1) * 10 in 18..20`, quiet},
 
+	{`eligible: 'let m = {a: {0: 1}, b: {}}; m[partition.topic][partition.number] == 1'`, "string(partition.number)"},
+	{`eligible: 'let m = {a: {0: [1]}}; let t = m[partition.topic]; 1 in t[partition.number]'`, "with string(...)"},
+	{`weight: 'let m = {a: {0: 1}}; m[partition.topic]?.[partition.number] ?? 1'`, "string(partition.number)"},
+	{`weight: 'let m = {a: {0: 1}}; (m[partition.topic] ?? {})[partition.number] ?? 1'`, "string(partition.number)"},
+	{`eligible: 'let m = {a: [{0: 1}]}; partition.number in m.a[0]'`, "with string(...)"},
+	{`eligible: 'let m = {a: {true: 1}}; m.a[partition.number > 0] == 1'`, "string(partition.number > 0)"},
+	{`eligible: 'let m = {a: 1}; member.labels[m.a] == ""'`, "keys of a mapping are text"},
+	{`eligible: 'let m = {a: {0: 1}, n: 0}; m.n in m.a'`, "keys of a mapping are text"},
+	{`weight: 'let m = {a: {0: 2}}; m[partition.topic]?.[string(partition.number)] ?? 1'`, quiet},
+	{`weight: 'let m = {a: [2], b: [3]}; m[partition.topic]?.[partition.number] ?? 1'`, quiet},
+	{`weight: 'let m = {list: [2], map: {x: 3}}; m.list[0] + m.map.x'`, quiet},
+
 	{`eligible: partition.number not in [3-5]`, "3..5"},
 	{`assert: none(partitions, .number in [9, 1-2])`, "1..2"},
 	{`eligible: partition.number not in [4-1, -2, partition.count-5]`, quiet},

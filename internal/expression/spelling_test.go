@@ -43,6 +43,10 @@ func TestSuggestedSpellingMeansWhatWasMeant(t *testing.T) {
 		},
 		{rule: "together: |\n  %s", wrong: `partition.number < 2`, spelling: unit, want: "002345"},
 		{rule: `together: %s`, wrong: `false`, spelling: `partition.number`, want: "012345"},
+		{
+			rule:  `eligible: 'let pins = {t: {1: true, 4: true}}; pins.t[%s] ?? false'`,
+			wrong: `partition.number`, spelling: `string(partition.number)`, want: "-+--+-",
+		},
 		{rule: `together: %s`, wrong: `6`, spelling: `true`, want: "000000"},
 		{
 			rule:  `eligible: let x = partition.number * 0.5; %s`,
