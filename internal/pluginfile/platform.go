@@ -136,6 +136,24 @@ func FileKind(path string) string {
 	}
 }
 
+// Loader returns the path of the dynamic loader that an ELF executable needs. It
+// returns "" for any other file.
+func Loader(path string) string {
+	file, err := elf.Open(path)
+	if err != nil {
+		return ""
+	}
+	defer file.Close() //nolint:errcheck // the file is only read
+
+	for _, segment := range file.Progs {
+		if segment.Type == elf.PT_INTERP {
+			name, _ := io.ReadAll(segment.Open()) // a part of the name still helps
+			return string(bytes.TrimRight(name, "\x00"))
+		}
+	}
+	return ""
+}
+
 // Sum returns the platform that an executable runs on, and its SHA-256 in
 // hexadecimal. For a script, the platform is [AnyPlatform].
 func Sum(path string) (platform, sum string, err error) {

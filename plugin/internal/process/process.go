@@ -247,6 +247,10 @@ func explainExecError(path string, err error) error {
 		return fmt.Errorf("%w: the folder that plugins are copied to may be mounted noexec; "+
 			"set another one with Config.Private or TMPDIR", err)
 	case errors.Is(err, syscall.ENOENT):
+		if loader := pluginfile.Loader(path); loader != "" {
+			return fmt.Errorf("%w: it needs the dynamic loader %q, which this host lacks; "+
+				"build it with CGO_ENABLED=0, or for this host's C library", err, loader)
+		}
 		return fmt.Errorf("%w: the interpreter in its first line may be missing", err)
 	}
 	return err

@@ -191,6 +191,29 @@ func TestExecutableChangedAfterLoadFallsBack(t *testing.T) {
 	}
 }
 
+func TestUnlockedNamesAMissingLoader(t *testing.T) {
+	plugintest.LinuxOnly(t)
+	program, err := os.ReadFile("/bin/true")
+	if err != nil || !strings.Contains(string(program), "/ld-linux") {
+		t.Skip("there is no dynamically linked /bin/true")
+	}
+	path := filepath.Join(plugintest.Folder(t), pluginfile.FilePrefix+"x")
+	if err := os.WriteFile(path, []byte(strings.Replace(string(program), "/ld-linux", "/ld-other", 1)), 0o755); err != nil {
+		t.Fatal(err)
+	}
+	cfg := plugin.Config{
+		Private: plugintest.ShortFolder(t), StartTimeout: plugintest.Patience, Logger: slog.New(slog.DiscardHandler),
+	}
+
+	_, err = plugin.Unlocked(t.Context(), cfg, path)
+
+	for _, want := range []string{"dynamic loader", "/ld-other", "CGO_ENABLED=0"} {
+		if !errors.Is(err, plugin.ErrStart) || !strings.Contains(err.Error(), want) {
+			t.Errorf("Unlocked() = %v, want ErrStart with %q", err, want)
+		}
+	}
+}
+
 func TestUnlockedReportsFilesThatCannotRun(t *testing.T) {
 	plugintest.LinuxOnly(t)
 
