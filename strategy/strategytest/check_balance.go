@@ -103,7 +103,7 @@ func (c *checker) noteMissedBalance(stable testGroup, with traits) {
 	}
 	if err == nil && missed {
 		c.noteOn(kind, with, "the assignor misses its declared balance of %s: on %s, the members end up with %s; %s",
-			measured.Balances, stable.topicSizes(), describeShares(stable, measured.Balances), fixMissedBalance)
+			measured.Balances, stable.topicSizes(), c.describeShares(stable, measured.Balances), fixMissedBalance)
 	}
 }
 
@@ -153,10 +153,20 @@ func relievesBusiest(e *strategy.Explanation) bool {
 }
 
 // describeShares lists the members' partition counts. For a balance of topics,
-// each is a sum with a term for each topic.
-func describeShares(group testGroup, balances string) string {
-	var shares []string
-	for _, m := range group.Members {
+// each is a sum with a term for each topic. The capacities follow if they differ.
+func (c *checker) describeShares(group testGroup, balances string) string {
+	aim, _ := c.balanceFor(group) // the rule "balance" reports a failure
+	byID := func(a, b strategy.Member) int { return cmp.Compare(a.ID, b.ID) }
+
+	// A balance lists its capacities in the order of the members' IDs.
+	var shares, capacities []string
+	for i, m := range slices.SortedFunc(slices.Values(group.Members), byID) {
+		capacity := float64(m.Share())
+		if aim != nil && i < len(aim.Capacities) && !m.Draining {
+			capacity = aim.Capacities[i]
+		}
+		capacities = append(capacities, strconv.FormatFloat(capacity, 'g', 7, 64))
+
 		terms := []string{strconv.Itoa(strategy.Count(m.Owned))}
 		if balances == strategy.BalancesTopics {
 			terms = slices.Repeat([]string{"0"}, len(group.Topics))
@@ -167,7 +177,11 @@ func describeShares(group testGroup, balances string) string {
 		}
 		shares = append(shares, joinFirst(terms, "+"))
 	}
-	return joinFirst(shares, ", ") + " partitions"
+
+	if slices.Min(capacities) == slices.Max(capacities) {
+		return joinFirst(shares, ", ") + " partitions"
+	}
+	return joinFirst(shares, ", ") + " partitions, at capacities " + joinFirst(capacities, ", ")
 }
 
 // noteIdleMember notes a member that has nothing in a stable group, while one

@@ -621,6 +621,14 @@ var mistakes = []mistake{{
 		always(strategy.WithBalance(keepingHeads, strategy.BalancesPartitions))),
 	rule: "history", note: true, says: "note: the assignor misses its declared balance", fix: fixMissedBalance,
 }, {
+	name: "declares capacities, and counts partitions",
+	make: declaringBalance(func(t *strategy.Table) (strategy.Balance, error) {
+		capacities := slices.Repeat([]float64{1}, len(t.Group.Members))
+		copy(capacities, []float64{9})
+		return strategy.Balance{Assignor: "broken", Capacities: capacities}, nil
+	}),
+	rule: "history", note: true, says: " partitions, at capacities 9, 1", fix: fixMissedBalance,
+}, {
 	name: "declares weights, and counts partitions",
 	make: declaringBalance(func(t *strategy.Table) (strategy.Balance, error) {
 		aim := strategy.Balance{Assignor: "broken", Weights: slices.Repeat([]float64{1}, t.Len())}
@@ -638,7 +646,7 @@ var mistakes = []mistake{{
 	make: func(bug bool) strategy.Assignor {
 		return strategy.WithBalance(function(byCapacity)(bug), strategy.BalancesPartitions)
 	},
-	rule: "history", note: true, says: "misses its declared balance", fix: fixMissedBalance,
+	rule: "history", note: true, says: " partitions, at capacities ", fix: fixMissedBalance,
 }, {
 	name: "looks up the members of its last call", make: recalling,
 	rule: "history", says: `a crash": Assign panics`, fix: ruleNamed("history").fix,
