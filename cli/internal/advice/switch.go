@@ -46,6 +46,8 @@ type Switch struct {
 	// Start is the group without events, under its present strategy.
 	Start *simulation.Step
 	To    string // the specification of the better strategy
+	// Failing lists the strategies that have failed an assertion.
+	Failing []string
 
 	// The moves that the command has measured, with each strategy.
 	MovesBefore, MovesAfter float64
@@ -53,7 +55,8 @@ type Switch struct {
 
 // Advise returns the price of the switch and the way to make it, and then any
 // easier alternative. It returns nil for a strategy that no client has built
-// in, such as a rules file, and for the one that the group has.
+// in, such as a rules file, for a failing one, and for the one that the group
+// has.
 func (s *Switch) Advise() []clients.Advice {
 	to := kindOf(s.To)
 	var sentences []string
@@ -62,7 +65,7 @@ func (s *Switch) Advise() []clients.Advice {
 		sentences = append(sentences, "Of the broker's assignors, uniform is the one like sticky.")
 	}
 	needsBroker := to == uniform || to == brokerRange
-	if to == "" || needsBroker != isBrokers(s.Group) || s.Own != nil && kindOf(s.Own.Spec) == to {
+	if to == "" || s.fails(to) || needsBroker != isBrokers(s.Group) || s.Own != nil && kindOf(s.Own.Spec) == to {
 		return nil
 	}
 
@@ -72,9 +75,7 @@ func (s *Switch) Advise() []clients.Advice {
 	}
 
 	setting, tried := s.setting(used, to)
-	if losses := s.losses(to, used, setting); losses != nil {
-		sentences = append(sentences, to+" gives up "+enumerate(losses)+".")
-	}
+	sentences = append(sentences, s.effects(to, used, setting)...)
 	if s.MovesAfter > s.MovesBefore {
 		sentences = append(sentences, fmt.Sprintf("%s takes more moves here: %s, against %s.",
 			to, output.Number(s.MovesAfter), output.Number(s.MovesBefore)))
@@ -87,7 +88,7 @@ func (s *Switch) Advise() []clients.Advice {
 	}
 
 	list := []clients.Advice{{Text: output.Clean(strings.Join(sentences, " ")), Line: setting.Line}}
-	if to == sticky && s.roundRobinSavesStop(used) {
+	if to == sticky && s.roundRobinSavesStop(used) && !s.fails(roundRobin) {
 		losses := append([]string{"sticky's few moves"}, lossesOf(s.Start, roundRobin, used)...)
 		text := "roundrobin gives the same balance. It is eager like range, so the members need not stop: " +
 			"list it in front of range. It gives up " + enumerate(losses) + "."
@@ -104,9 +105,10 @@ func (s *Switch) roundRobinSavesStop(used []clients.Client) bool {
 	return mayStop && isEagerRange && areAlike(s.Start.Group) && !hasEvenTotals(s.Start)
 }
 
-// losses names what the switch gives up. setting is zero if there is none
-// to paste.
-func (s *Switch) losses(to string, used []clients.Client, setting clients.Setting) []string {
+// effects says what the switch gives up, and what changes for the callbacks.
+// setting is zero if there is none to paste.
+func (s *Switch) effects(to string, used []clients.Client, setting clients.Setting) (sentences []string) {
+	const callbacks = ": your revoke and assign callbacks then get only the partitions that move."
 	losses := lossesOf(s.Start, to, used)
 
 	switch {
@@ -116,11 +118,20 @@ func (s *Switch) losses(to string, used []clients.Client, setting clients.Settin
 			losses = append(losses, lostCooperation)
 		}
 	case setting.Cooperative:
-		losses = append(losses, "eager rebalances (callbacks get only the partitions that move)")
+		sentences = []string{"Rebalances become cooperative" + callbacks}
 	case setting.Line == "" && to == sticky:
-		losses = append(losses, "eager rebalances in some clients (callbacks then get only the partitions that move)")
+		sentences = []string{"In some clients, sticky makes rebalances cooperative" + callbacks}
 	}
-	return losses
+
+	if losses == nil {
+		return sentences
+	}
+	return slices.Insert(sentences, 0, to+" gives up "+enumerate(losses)+".")
+}
+
+// fails reports whether a kind of strategy has failed an assertion.
+func (s *Switch) fails(kind string) bool {
+	return slices.ContainsFunc(s.Failing, func(spec string) bool { return kindOf(spec) == kind })
 }
 
 // clients returns the group's clients, or nil if they are unknown. A model may

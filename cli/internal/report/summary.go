@@ -90,6 +90,13 @@ func Idle(s *simulation.Step) int {
 	return idle
 }
 
+// HasSurplus reports whether only more partitions help the idle members of a
+// step. It is false under a policy, which may leave them idle on purpose.
+func HasSurplus(s *simulation.Step) bool {
+	idle, v := Idle(s), judge.OfStep(s)
+	return idle > 0 && s.Metrics.Members-idle >= Partitions(s) && v.Plain && v.Even()
+}
+
 func idleText(idle int, s *simulation.Step) string {
 	verb := "get"
 	if idle == 1 {

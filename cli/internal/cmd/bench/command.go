@@ -52,6 +52,10 @@ type options struct {
 	remarks []string  // notes on how to read the results
 	own     *ownGroup // nil unless groupFlags give a group
 
+	// fails says by label whether a strategy has failed an assertion in any run.
+	// It is empty if no run had assertions.
+	fails map[string]bool
+
 	empty string // name of a flag that was given an empty value
 }
 
@@ -99,11 +103,16 @@ balanced. If none did, it compares moves with skew. If another strategy had a
 lower skew without moving more, that one leads instead. Each quoted skew is the
 worst of all runs.
 
+With assertions, the verdict first names the strategies that met them in every
+run, and then lists those by their moves. A strategy that failed one is neither
+ranked nor advised.
+
 A strategy is not ranked if it lacks an input or a topic that it names, needs
 its fallback, leaves partitions unassigned or breaks its constraints. A run with
 either of the last two counts as neither EVEN nor NO EXCESS. Beside a policy
-with constraints, a strategy that has none is not ranked either. Partitions that
-the rule allow_unread covers do not count as unassigned.
+with constraints, a strategy that has none is ranked only if there are
+assertions. Partitions that the rule allow_unread covers do not count as
+unassigned.
 
 The minimum starts from the strategy's previous assignment, so an earlier
 mistake is not counted twice. DISTURBED omits members that an eager rebalance

@@ -16,7 +16,7 @@ import (
 // none did, it describes the trade-off between moves and skew. It never leads
 // with a strategy that another beats in both, and it names those that it cannot
 // rank. It does not repeat the win of praised, which the opening has named
-// already.
+// already. With assertions, it ranks by moves the strategies that met them.
 func (t *tables) headline(praised string) string {
 	if !t.finished() {
 		return "No strategy is ranked, because some runs did not finish."
@@ -34,6 +34,8 @@ func (t *tables) headline(praised string) string {
 
 	var sentences []string
 	switch {
+	case len(t.fails) > 0 && len(candidates) > 0:
+		sentences = append(sentences, t.byMoves(candidates))
 	case len(better) > 0:
 		sentences = append(sentences, t.upset(better[0], balanced[0]))
 		sentences = append(sentences, evenerRival(candidates, better[0])...)
@@ -56,7 +58,7 @@ func (t *tables) headline(praised string) string {
 			if !t.partial { // or else the whole headline has named it
 				unranked = append(unranked, s.strategy+" "+s.excluded)
 			}
-		case len(better) == 0 && len(balanced) > 0 && !s.uneven() && s.unknown != "":
+		case len(t.fails) == 0 && len(better) == 0 && len(balanced) > 0 && !s.uneven() && s.unknown != "":
 			unranked = append(unranked, fmt.Sprintf("%s (moves %s, skew up to %s), because %s",
 				s.strategy, output.Number(s.moves), output.Number(s.skew), s.unknown))
 		}
@@ -69,6 +71,29 @@ func (t *tables) headline(praised string) string {
 		return ""
 	}
 	return output.Clean(strings.Join(sentences, " "))
+}
+
+// assertionVerdict says which strategies met the assertions. It returns "" if
+// there are none, or if runs are missing.
+func (t *tables) assertionVerdict() string {
+	passed := where(t.standings(), func(s standing) bool { return !t.fails[s.strategy] })
+	if len(t.fails) == 0 || !t.finished() {
+		return ""
+	}
+	only := textIf(len(passed) > 0 && len(passed) < len(t.fails), "Only ")
+	return output.Clean(only + cmp.Or(strategyNames(passed), "No strategy") + " met the assertions.")
+}
+
+// byMoves lists strategies, which are sorted by moves. It says which of them
+// saved moves by missing their balance or by ignoring constraints.
+func (t *tables) byMoves(list []standing) string {
+	parts := make([]string, len(list))
+	for i, s := range list {
+		moves := cmp.Or(textIf(i == 0, "made "+t.moves(s)), output.Number(s.moves))
+		caveat := cmp.Or(t.ignoredPolicies(s.strategy), textIf(s.uneven(), "did not stay balanced"))
+		parts[i] = s.strategy + " " + moves + textIf(caveat != "", " ("+caveat+")")
+	}
+	return strings.Join(parts, ", ") + "."
 }
 
 // partialHeadline ranks all strategies again, without the workloads whose faults

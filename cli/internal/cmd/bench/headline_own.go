@@ -19,14 +19,19 @@ import (
 func (t *tables) opening() string {
 	verdict, recommended := t.ownVerdict()
 	ranking := strings.TrimSpace(verdict + " " + t.headline(recommended) + " " + t.partialHeadline())
-	return strings.Join(append(t.caveats(), ranking), " ")
+	if t.own.described().HasSurplus() && t.strategies == nil && len(t.fails) == 0 {
+		ranking = "No strategy can give every member a partition, so none is advised."
+	}
+	return strings.TrimSpace(t.assertionVerdict() + " " + strings.Join(append(t.caveats(), ranking), " "))
 }
 
 // ownVerdict says whether a strategy would do better than a real group's own,
 // and by how much, and returns that strategy too. The text is "" if the group's
-// strategy is unknown or ran alone.
+// strategy is unknown, ran alone or failed an assertion, or if only more
+// partitions help.
 func (t *tables) ownVerdict() (text, recommended string) {
-	if t.own == nil || t.own.model == nil || len(t.suite.Strategies) < 2 || !t.finished() {
+	if t.own == nil || t.own.model == nil || len(t.suite.Strategies) < 2 || !t.finished() ||
+		t.own.described().HasSurplus() || t.fails[t.own.model.Spec] {
 		return "", ""
 	}
 	all := t.standings()
@@ -173,12 +178,12 @@ func (o *options) noteUnmodelled() {
 // advice says how to switch the user's group to the best strategy, or else how
 // to mend its lopsided topics. It returns nil if the verdict asks for neither.
 func (t *tables) advice() []clients.Advice {
-	if t.own == nil || !t.finished() {
+	if t.own == nil || !t.finished() || t.own.described().HasSurplus() {
 		return nil
 	}
 
 	_, recommended := t.ownVerdict()
-	if t.own.Origin == nil && t.strategies == nil {
+	if t.own.Origin == nil && t.strategies == nil || t.own.model != nil && t.fails[t.own.model.Spec] {
 		recommended = t.soleWinner()
 	}
 
@@ -189,10 +194,14 @@ func (t *tables) advice() []clients.Advice {
 		} else if t.own.modelOf(s.strategy) != nil {
 			change.MovesBefore = s.moves
 		}
+		if t.fails[s.strategy] {
+			change.Failing = append(change.Failing, s.strategy)
+		}
 	}
 
+	// The remedy for lopsided topics may be a strategy that has failed.
 	list := change.Advise()
-	if list == nil && t.own.present.spread != "" {
+	if list == nil && t.own.present.spread != "" && change.Failing == nil {
 		return []clients.Advice{{Text: t.own.present.spread}}
 	}
 	return list

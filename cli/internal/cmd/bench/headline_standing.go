@@ -74,13 +74,18 @@ func newStanding(spec string, totals []bench.Total) standing {
 
 // whyExcluded says why a strategy's figures allow no ranking, or returns "".
 func (t *tables) whyExcluded(strategy string, totals []bench.Total) string {
+	if t.fails[strategy] {
+		return "failed an assertion"
+	}
 	if faults := t.faults(strategy); faults != nil {
 		return t.describe(faults)
 	}
 	if !slices.ContainsFunc(totals, func(t bench.Total) bool { return t.Max > 0 }) {
 		return "had no load to balance in " + t.scope(t.workloadsBut(nil))
 	}
-	return t.ignoredPolicies(strategy)
+
+	// Assertions, if there are any, say which constraints matter.
+	return textIf(len(t.fails) == 0, t.ignoredPolicies(strategy))
 }
 
 // faults returns what keeps a strategy out of the ranking in some workloads.

@@ -24,7 +24,7 @@ func memberRemarks(group *live.Group) (remarks []string) {
 		return nil
 	}
 
-	var idle, decoded int
+	var idle, busy, decoded int
 	subscribers := map[string]int{}
 	hosts := map[string]string{}
 	for _, member := range group.Members {
@@ -41,12 +41,22 @@ func memberRemarks(group *live.Group) (remarks []string) {
 		if !isExcused && member.Count() == 0 {
 			idle++
 		}
+		busy += min(member.Count(), 1)
 		for _, topic := range member.Topics {
 			subscribers[topic]++
 		}
 	}
 	if idle > 0 {
 		remarks = append(remarks, fmt.Sprintf("idle members, without partitions: %d of %d", idle, len(group.Members)))
+	}
+
+	// An unknown strategy may keep standbys.
+	partitions := 0
+	for _, topic := range group.Topics {
+		partitions += len(topic.Owner) * min(subscribers[topic.Name], 1)
+	}
+	if idle > 0 && partitions > 0 && busy == partitions && judge.ByCounts(group.Protocol) {
+		remarks = append(remarks, facts.Surplus)
 	}
 
 	input := group.Strategy()

@@ -305,3 +305,35 @@ func TestReportNamesIdleHostsAndHotPartition(t *testing.T) {
 		}
 	}
 }
+
+func TestRemarksSayWhenOnlyMorePartitionsHelp(t *testing.T) {
+	both := []string{"a", "b"}
+	first := strategy.TopicPartitions{Topic: "a", Partitions: []int32{0}}
+	second := strategy.TopicPartitions{Topic: "b", Partitions: []int32{0}}
+	apart := [3][]strategy.TopicPartitions{{first}, {second}}
+	for name, test := range map[string]struct {
+		protocol string
+		owned    [3][]strategy.TopicPartitions
+		want     bool
+	}{
+		"each partition has a member of its own": {protocol: "sticky", owned: apart, want: true},
+		"another strategy would help":            {protocol: "range", owned: [3][]strategy.TopicPartitions{{first, second}}},
+		"a policy may want a standby":            {protocol: "failover", owned: apart},
+	} {
+		group := &live.Group{Protocol: test.protocol}
+		for _, topic := range append(both, "no-longer-read") {
+			group.Topics = append(group.Topics, live.Topic{
+				Name: topic, Owner: []int32{0}, Committed: []int64{0}, End: []int64{0},
+			})
+		}
+		for _, owned := range test.owned {
+			group.Members = append(group.Members, live.Member{Topics: both, Owned: owned})
+		}
+
+		got := strings.Join(memberRemarks(group), "\n")
+
+		if strings.Contains(got, "only more partitions") != test.want {
+			t.Errorf("%s: memberRemarks() = %q, want the remark on partitions: %t", name, got, test.want)
+		}
+	}
+}

@@ -10,6 +10,7 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/advice"
 	"github.com/assignkit/assignkit/cli/internal/output"
 	"github.com/assignkit/assignkit/cli/internal/report"
+	"github.com/assignkit/assignkit/cli/internal/report/description"
 	"github.com/assignkit/assignkit/cli/internal/source"
 	"github.com/assignkit/assignkit/cli/internal/specs"
 	"github.com/assignkit/assignkit/internal/host/describe"
@@ -184,6 +185,9 @@ func (r *runner) recommend(ctx context.Context, out *outcomes) (err error) {
 		if r.advice == nil || result.Strategy != specs.Default {
 			r.note(advice.Unmodelled(r.group, result.Strategy, result))
 		}
+		if report.HasSurplus(report.LastStep(result)) && !r.group.HasSurplus() {
+			out.remark(output.Capitalise(description.Surplus) + ".")
+		}
 	}
 
 	for _, c := range r.strategies {
@@ -213,7 +217,8 @@ func (r *runner) recommendDefault(out *outcomes) error {
 	}
 
 	better, err := out.beats(alternative, own)
-	if better {
+	passes := len(out.findings[alternative].failed.Reported) == 0
+	if better && passes && !report.HasSurplus(report.LastStep(out.results[own])) {
 		present := out.results[own]
 		change := advice.Switch{
 			Group: r.group, Own: r.candidateOf(present).own, Start: &present.Steps[0], To: specs.Default,

@@ -162,14 +162,29 @@ func (g *Group) members() string {
 	return text
 }
 
+// Surplus is the clause for a group whose idle members no strategy can help.
+const Surplus = "there are more members than partitions, so only more partitions help"
+
+// HasSurplus reports whether members are idle although each partition has a
+// member of its own. It is false under an unknown strategy, which may keep
+// standbys, and for a nil group.
+func (g *Group) HasSurplus() bool {
+	return g != nil && g.Idle > 0 && g.Members-g.Idle >= g.Partitions &&
+		(g.Loads == nil || g.Loads.Balanced && !g.Loads.MayBeIntended)
+}
+
 func (g *Group) idle() string {
+	text := fmt.Sprintf("%d members are idle", g.Idle)
 	switch g.Idle {
 	case 0:
 		return ""
 	case 1:
-		return "1 member is idle"
+		text = "1 member is idle"
 	}
-	return fmt.Sprintf("%d members are idle", g.Idle)
+	if g.HasSurplus() {
+		text += "; " + Surplus
+	}
+	return text
 }
 
 func (g *Group) protocol() string {
