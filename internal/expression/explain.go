@@ -70,6 +70,8 @@ func explain(message string, opts Options) (problem, hint string) {
 		return errZeroDivisor.Error(), "test the divisor first, or use max(divisor, 1)"
 	case strings.HasPrefix(message, "reflect.Value.MapIndex"):
 		return textKeys, "convert this key with string(...)"
+	case strings.HasSuffix(message, "reflect.Value.Index on map Value"):
+		return "expected a list, got a mapping", ""
 	case nilValue.MatchString(message):
 		return plainTypes(message), "a value is nil: give it a default with ??"
 	case strings.HasPrefix(message, "cannot use "), strings.HasPrefix(message, "invalid operation: "):

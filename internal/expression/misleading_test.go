@@ -134,6 +134,7 @@ var misreadings = []struct{ field, want string }{
 	{`eligible: 'let m = {a: {true: 1}}; m.a[partition.number > 0] == 1'`, "string(partition.number > 0)"},
 	{`eligible: 'let m = {a: 1}; member.labels[m.a] == ""'`, "keys of a mapping are text"},
 	{`eligible: 'let m = {a: {0: 1}, n: 0}; m.n in m.a'`, "keys of a mapping are text"},
+	{`weight: 'let m = {a: {0: 2}}; sum(m.a)'`, "expected a list, got a mapping"},
 	{`weight: 'let m = {a: {0: 2}}; m[partition.topic]?.[string(partition.number)] ?? 1'`, quiet},
 	{`weight: 'let m = {a: [2], b: [3]}; m[partition.topic]?.[partition.number] ?? 1'`, quiet},
 	{`weight: 'let m = {list: [2], map: {x: 3}}; m.list[0] + m.map.x'`, quiet},
