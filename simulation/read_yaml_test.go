@@ -132,7 +132,8 @@ func TestRefusingManyKeysAllocatesLittle(t *testing.T) {
 		runtime.ReadMemStats(&after)
 		perKey := (after.TotalAlloc - before.TotalAlloc) / keys
 		if err == nil || perKey > mostPerKey {
-			t.Errorf("%s: Read() = %v with %d bytes per key, want an error and at most %d", name, err, perKey, mostPerKey)
+			t.Errorf("%s: Read() = %v with %d bytes per key, want an error and at most %d",
+				name, err, perKey, mostPerKey)
 		}
 	}
 }
@@ -143,8 +144,10 @@ func TestErrorsInFlowDocumentsHaveTheirPosition(t *testing.T) {
 		"the first line": {text: "{topics: {t: x}}", want: "x:1:14: "},
 		"a later line":   {text: "{\n topics: {t: x}}", want: "x:2:14: "},
 		"after a marker": {text: "# a --- b\n---\n {topics: {t: x}}", want: "x:3:15: "},
-		"bad syntax":     {text: "{topics: {t: 1]}", want: "x:1:15: while parsing a flow mapping that begins in line 1, column 10"},
-		"two documents":  {text: "---\n---\n{topics: {t: 1}}", want: "x:2:1: unexpected second YAML document"},
+		"bad syntax": {
+			text: "{topics: {t: 1]}", want: "x:1:15: while parsing a flow mapping that begins in line 1, column 10",
+		},
+		"two documents": {text: "---\n---\n{topics: {t: 1}}", want: "x:2:1: unexpected second YAML document"},
 	} {
 		_, err := Read("x", strings.NewReader(test.text))
 

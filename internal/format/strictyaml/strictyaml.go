@@ -49,7 +49,8 @@ func (r Reader) Load(text []byte) (*yaml.Node, error) {
 	// A bracket at the start of a line might begin a key, so the library keeps
 	// every token until the bracket closes. That takes several times the memory
 	// of the nodes. No key can begin on the line of a document marker.
-	marked := flowRoot.ReplaceAll(text, []byte("${before}${after}"+marker+"${bracket}"))
+	start := flowRoot.Find(text[:min(len(text), 64<<10)]) // a longer search is slow
+	marked := append(flowRoot.ReplaceAll(start, []byte("${before}${after}"+marker+"${bracket}")), text[len(start):]...)
 
 	var first, second yaml.Node
 	loader, err := yaml.NewLoader(bytes.NewReader(marked), options...)
@@ -59,7 +60,7 @@ func (r Reader) Load(text []byte) (*yaml.Node, error) {
 	if err == nil {
 		err = loader.Load(&second)
 	}
-	if start := flowRoot.Find(text); start != nil {
+	if start != nil {
 		restoreColumns(1+bytes.Count(start, []byte("\n")), &first, err)
 	}
 

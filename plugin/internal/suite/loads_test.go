@@ -198,7 +198,8 @@ func TestUnlockedNamesAMissingLoader(t *testing.T) {
 		t.Skip("there is no dynamically linked /bin/true")
 	}
 	path := filepath.Join(plugintest.Folder(t), pluginfile.FilePrefix+"x")
-	if err := os.WriteFile(path, []byte(strings.Replace(string(program), "/ld-linux", "/ld-other", 1)), 0o755); err != nil {
+	changed := strings.Replace(string(program), "/ld-linux", "/ld-other", 1)
+	if err := os.WriteFile(path, []byte(changed), 0o755); err != nil {
 		t.Fatal(err)
 	}
 	cfg := plugin.Config{
