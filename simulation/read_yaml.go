@@ -51,11 +51,8 @@ func (n *node) quoted() bool {
 	return n.Style&(yaml.SingleQuotedStyle|yaml.DoubleQuotedStyle|yaml.LiteralStyle|yaml.FoldedStyle) != 0
 }
 
-// items returns a list's items, or nil for any other value.
+// items returns a list's items. The caller checks that n is a list.
 func (n *node) items() (items []*node) {
-	if n.kind() != list {
-		return nil
-	}
 	items = slices.Grow(items, len(n.Content))
 	for _, item := range n.Content {
 		items = append(items, (*node)(item))

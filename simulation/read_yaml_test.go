@@ -62,9 +62,6 @@ func depth(n *node) int {
 	for _, item := range n.items() {
 		most = max(most, depth(item))
 	}
-	for _, p := range n.pairs() {
-		most = max(most, depth(p.value))
-	}
 	return most + 1
 }
 
