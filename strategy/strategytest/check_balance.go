@@ -156,11 +156,11 @@ func relievesBusiest(e *strategy.Explanation) bool {
 // each is a sum with a term for each topic. The capacities follow if they differ.
 func (c *checker) describeShares(group testGroup, balances string) string {
 	aim, _ := c.balanceFor(group) // the rule "balance" reports a failure
-	byID := func(a, b strategy.Member) int { return cmp.Compare(a.ID, b.ID) }
+	inTable := func(a, b strategy.Member) int { return a.Compare(&b) }
 
-	// A balance lists its capacities in the order of the members' IDs.
+	// A balance lists its capacities in the table's order.
 	var shares, capacities []string
-	for i, m := range slices.SortedFunc(slices.Values(group.Members), byID) {
+	for i, m := range slices.SortedFunc(slices.Values(group.Members), inTable) {
 		capacity := float64(m.Share())
 		if aim != nil && i < len(aim.Capacities) && !m.Draining {
 			capacity = aim.Capacities[i]
