@@ -28,7 +28,7 @@ type Exchange struct {
 	hooks    *Hooks
 	protocol strategy.Protocol
 	members  []strategy.Member // as the scenario states them
-	join     *protocol.Join    // nil until it is needed
+	join     *protocol.Join    // nil until all members have been encoded
 	round    *round.Round      // nil before Decide
 }
 
@@ -43,45 +43,63 @@ func Join(ctx context.Context, hooks *Hooks, p strategy.Protocol, g *strategy.Gr
 		return e, nil
 	}
 
-	err := e.decodeJoin(ctx)
+	// Any other subscription decodes to what the scenario states, except in
+	// Java's sticky format, which puts the owned partitions into the user data.
+	all := hooks.Exist() || hooks.format.Name == protocol.StickyName
+	join, err := e.decodeJoin(ctx, func(i int) bool {
+		return all || len(g.Members[i].Expecting) > 0
+	})
 	if err != nil {
 		return nil, err
 	}
 
 	decoded := *g
 	decoded.Members = slices.Clone(g.Members)
+	next := 0
 	for i := range decoded.Members {
-		m, sent := &decoded.Members[i], &e.join.Members[i]
-		m.UserData, m.Expecting = sent.UserData, sent.Expecting
+		if m := &decoded.Members[i]; next < len(join.Members) && join.Members[next].ID == m.ID {
+			m.UserData, m.Expecting = join.Members[next].UserData, join.Members[next].Expecting
+			next++
+		}
 	}
 	e.Group = &decoded
 	return e, nil
 }
 
-// decodeJoin sets e.join to what the leader reads from the members'
-// subscriptions. It does so once, as a round calls each UserData hook only
-// once.
-func (e *Exchange) decodeJoin(ctx context.Context) error {
+// decodeJoin returns what the leader reads from the subscriptions of the wanted
+// members, given by index, and of those with user data. Encoding all members in
+// each round would take a third of the time of a large deploy.
+//
+// It keeps a result that has all members, because a round calls each UserData
+// hook only once.
+func (e *Exchange) decodeJoin(ctx context.Context, wanted func(member int) bool) (*protocol.Join, error) {
 	if e.join != nil {
-		return nil
+		return e.join, nil
 	}
 
-	joined := make([]protocol.JoinMember, len(e.members))
+	var joined []protocol.JoinMember
 	for i := range e.members {
 		m := &e.members[i]
+		if m.UserData == nil && !wanted(i) {
+			continue
+		}
+
 		data, err := e.hooks.UserData(ctx, m)
 		if err != nil {
-			return err
+			return nil, err
 		}
 		metadata, err := e.subscription(e.hooks.format, m, data)
 		if err != nil {
-			return fmt.Errorf("encoding the subscription of member %q: %w", m.ID, err)
+			return nil, fmt.Errorf("encoding the subscription of member %q: %w", m.ID, err)
 		}
-		joined[i] = protocol.JoinMember{ID: m.ID, InstanceID: m.InstanceID, Metadata: metadata}
+		joined = append(joined, protocol.JoinMember{ID: m.ID, InstanceID: m.InstanceID, Metadata: metadata})
 	}
 
-	e.join = e.hooks.format.DecodeJoin(joined)
-	return nil
+	join := e.hooks.format.DecodeJoin(joined)
+	if len(joined) == len(e.members) {
+		e.join = join
+	}
+	return join, nil
 }
 
 // subscription encodes m's JoinGroup metadata with the assignor's user data. It
@@ -138,7 +156,8 @@ func (e *Exchange) input(t *strategy.Table) *strategy.Group {
 
 // Sync sends a valid decision to the members, and returns the hand-over hints
 // by member id. The assignments are encoded and decoded as in a live group, so
-// that user data that is too large shows.
+// that user data that is too large shows. A member that neither gives up nor
+// awaits a partition, and is not draining, may get no hints.
 func (e *Exchange) Sync(ctx context.Context, d *round.Decision) (map[string]protocol.UserData, error) {
 	a, generation := &d.Assignment, d.Group.Generation
 	// Encoding is needless if no hook receives it and it has no user data.
@@ -148,18 +167,24 @@ func (e *Exchange) Sync(ctx context.Context, d *round.Decision) (map[string]prot
 		return nil, nil
 	}
 
-	err := e.decodeJoin(ctx)
+	moving, err := movers(d)
+	if err != nil {
+		return nil, err
+	}
+	join, err := e.decodeJoin(ctx, func(i int) bool {
+		return sendsData || e.members[i].Draining || moving[e.members[i].ID]
+	})
 	if err != nil {
 		return nil, err
 	}
 
-	e.round.Join, e.round.HandOver = e.join, &handover.Timing{}
+	e.round.Join, e.round.HandOver = join, &handover.Timing{}
 	_, hints := e.round.Arrange(ctx, d) // no member prepares, so no move is postponed
 	if !sendsData {
 		return hints, nil
 	}
 
-	encoded, err := e.join.EncodeAssignments(generation, a, hints)
+	encoded, err := join.EncodeAssignments(generation, a, hints)
 	if err != nil {
 		return nil, err
 	}
@@ -174,4 +199,22 @@ func (e *Exchange) Sync(ctx context.Context, d *round.Decision) (map[string]prot
 		}
 	}
 	return hints, nil
+}
+
+// movers returns the IDs of the present and next owners of withheld partitions.
+func movers(d *round.Decision) (map[string]bool, error) {
+	table, err := strategy.Tabulate(d.Group)
+	if err != nil {
+		return nil, err
+	}
+
+	ids := map[string]bool{}
+	for _, u := range d.Assignment.Unassigned {
+		ids[u.For] = true
+		number := handover.PartitionNumber(table, strategy.TopicPartition{Topic: u.Topic, Partition: u.Partition})
+		if number >= 0 && table.Owner(number) >= 0 {
+			ids[table.Group.Members[table.Owner(number)].ID] = true
+		}
+	}
+	return ids, nil
 }

@@ -3,6 +3,7 @@ package round
 import (
 	"context"
 	"errors"
+	"maps"
 	"reflect"
 	"slices"
 	"sync/atomic"
@@ -112,16 +113,15 @@ func (d *Decision) destinations() []int32 {
 // sameInputs reports whether two groups differ only in what a round itself
 // changes: ownership, announced moves, generations and user data.
 func sameInputs(a, b *strategy.Group) bool {
-	input := func(m strategy.Member) strategy.Member {
-		m.Owned = nil
-		m.Releasing = nil
-		m.Expecting = nil
-		m.Generation = 0
-		m.UserData = nil
-		return m
+	// Comparing members with reflect.DeepEqual takes a fifth of a large preview.
+	// They usually share their list of topics, which may be long.
+	sameMember := func(a, b strategy.Member) bool {
+		sharesTopics := len(a.Topics) > 0 && len(a.Topics) == len(b.Topics) && &a.Topics[0] == &b.Topics[0]
+		return a.ID == b.ID && a.InstanceID == b.InstanceID && a.Rack == b.Rack &&
+			a.Capacity == b.Capacity && a.Draining == b.Draining && a.Uptime == b.Uptime &&
+			maps.Equal(a.Labels, b.Labels) && maps.Equal(a.Signals, b.Signals) &&
+			(sharesTopics || slices.Equal(a.Topics, b.Topics))
 	}
-
-	sameMember := func(a, b strategy.Member) bool { return reflect.DeepEqual(input(a), input(b)) }
 	return slices.EqualFunc(a.Members, b.Members, sameMember) && reflect.DeepEqual(a.Topics, b.Topics)
 }
 

@@ -2,6 +2,8 @@ package round
 
 import (
 	"context"
+	"reflect"
+	"slices"
 	"testing"
 
 	"github.com/assignkit/assignkit/internal/group/protocol"
@@ -131,5 +133,27 @@ func TestLaterRoundFollowsAnEdit(t *testing.T) {
 	}
 	if got := owners(t, g); got != "aacb" {
 		t.Errorf("owners = %s, want aacb, as the new policy says", got)
+	}
+}
+
+// The test covers each field of a member, so that a new one cannot be forgotten.
+func TestSameInputsComparesEveryField(t *testing.T) {
+	changedByRounds := []string{"Owned", "Releasing", "Expecting", "Generation", "UserData"}
+	full := reflect.ValueOf(strategy.Member{
+		ID: "a", InstanceID: "i", Rack: "r", Topics: []string{"t"}, Generation: 1, Capacity: 2, Draining: true,
+		Owned: []strategy.TopicPartitions{{}}, Releasing: []strategy.TopicPartitions{{}},
+		Expecting: []strategy.TopicPartitions{{}}, Uptime: 1, Signals: map[string]float64{"s": 1},
+		Labels: map[string]string{"l": "v"}, UserData: []byte{1},
+	})
+	blank := &strategy.Group{Members: make([]strategy.Member, 1)}
+	for field, value := range full.Fields() {
+		changed := &strategy.Group{Members: make([]strategy.Member, 1)}
+		reflect.ValueOf(&changed.Members[0]).Elem().FieldByName(field.Name).Set(value)
+
+		got := sameInputs(blank, changed)
+
+		if want := slices.Contains(changedByRounds, field.Name); got != want {
+			t.Errorf("sameInputs() with another %s = %v, want %v", field.Name, got, want)
+		}
 	}
 }
