@@ -237,8 +237,8 @@ func (o *options) readLogs(ctx context.Context, found *findings) error {
 	// Explain logs that show no rebalance, or that end during one.
 	switch n := len(notes); {
 	case n == 0 && parsed.Understood > 0:
-		found.remark("the logs name no generation in %s about the group; give a longer excerpt",
-			words.Count(parsed.Understood, "line"))
+		found.remark("the logs name no generation in %s about the group, only this: %s; give a longer excerpt",
+			words.Count(parsed.Understood, "line"), parsed.Unplaced)
 	case n == 0 && parsed.Unclear == 0 && parsed.Mentions > 0:
 		found.remark("the logs have the group's name in %s, but show no rebalance of it",
 			words.Count(parsed.Mentions, "line"))

@@ -2,11 +2,13 @@ package brokerlog
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/assignkit/assignkit/cli/internal/history"
+	"github.com/assignkit/assignkit/internal/words"
 )
 
 // A collector turns log events into one [history.Note] per generation. It
@@ -231,4 +233,21 @@ func (c *collector) end() []*history.Note {
 		c.close(nil)
 	}
 	return c.notes
+}
+
+// describePending says what the pending events show, as in "1 member joined;
+// 2 members left". The reasons name the changes of subscriptions.
+func (c *collector) describePending() string {
+	phrases := map[history.Exit]string{left: "left", expired: "lost because the session expired"}
+	counts := map[string]int{"joined": len(c.pending.Joined)}
+	for _, exit := range c.pending.Exits {
+		counts[cmp.Or(phrases[exit], string(exit.How)+" ("+exit.Why+")")]++
+	}
+	maps.DeleteFunc(counts, func(_ string, count int) bool { return count == 0 })
+
+	var parts []string
+	for _, what := range slices.Sorted(maps.Keys(counts)) {
+		parts = append(parts, words.Count(counts[what], "member")+" "+what)
+	}
+	return cmp.Or(strings.Join(append(parts, c.reasons...), "; "), "no join and no departure")
 }

@@ -63,6 +63,7 @@ type Log struct {
 	Undated     int    // lines counted in Unclear only because they lack a timestamp
 	Mentions    int    // lines that contain the group's name, from brokers or clients
 	Returns     int    // rejoins of static members; set by Notes
+	Unplaced    string // what the lines after the last generation show; set by Notes
 	ByBroker    bool   // at least one line was clearly written by a broker
 	YearAssumed bool   // at least one timestamp had no year
 	UnknownZone string // a zone abbreviation, such as PST, that is not valid in the zone given to New
@@ -260,6 +261,7 @@ func (l *Log) Notes() []*history.Note {
 			}
 		}
 	}
+	l.Unplaced = c.describePending()
 	return c.end()
 }
 
