@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/assignkit/assignkit/cli/internal/clients"
+	"github.com/assignkit/assignkit/cli/internal/cluster/live"
 	"github.com/assignkit/assignkit/cli/internal/cmdutil"
 	"github.com/assignkit/assignkit/cli/internal/output"
 	"github.com/assignkit/assignkit/cli/internal/source/kafkacli"
@@ -32,7 +33,7 @@ func (o *Options) importGroup(file string, text *bufio.Reader) ([]Case, error) {
 	if imported.Name == "" {
 		name = "the group"
 	}
-	for _, note := range imported.Notes {
+	for _, note := range slices.Concat(imported.Notes, live.RemarkPastEnd(imported.PastEnd)) {
 		o.Say(fmt.Sprintf("%s: %s: %s", o.IO.Name, output.Clean(file), output.Clean(note)))
 	}
 	if err := o.checkImported(file, name, imported); err != nil {

@@ -6,12 +6,14 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"sync"
 
 	"github.com/IBM/sarama"
 
 	"github.com/assignkit/assignkit/cli/internal/cluster/connect"
 	"github.com/assignkit/assignkit/cli/internal/cluster/listoffsets"
+	"github.com/assignkit/assignkit/internal/words"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -215,24 +217,46 @@ func (e *ends) askLeader(leader int32, list []strategy.TopicPartition) {
 }
 
 // enter copies the log end offsets into the group, and adds warnings about
-// failed lookups to g.Remarks.
+// failed lookups and about commits past the end to g.Remarks.
 func (e *ends) enter(g *Group) {
 	failed := map[string]int{}
+	past := map[strategy.TopicPartition]int64{}
 	for i := range g.Topics {
 		t := &g.Topics[i]
 		for p := range t.End {
 			tp := strategy.TopicPartition{Topic: t.Name, Partition: int32(p)}
 			if end, ok := e.found[tp]; ok && end >= 0 {
 				t.End[p] = end
+				past[tp] = t.Committed[p] - end
 			} else if reason, ok := e.failed[tp]; ok {
 				failed[reason]++
 			}
 		}
 	}
+	g.Remarks = append(g.Remarks, RemarkPastEnd(past)...)
 	for _, reason := range slices.Sorted(maps.Keys(failed)) {
 		g.Remarks = append(g.Remarks,
 			fmt.Sprintf("the log end offsets of %d partitions are unknown: %s", failed[reason], reason))
 	}
+}
+
+// RemarkPastEnd returns a remark on the commits that are far past the log's end,
+// or nil. Their lag of 0 would pass for a group that has caught up. The map has
+// each commit's distance in records, and loses the entries that need no remark.
+func RemarkPastEnd(past map[strategy.TopicPartition]int64) []string {
+	// The two offsets come from separate requests, and the group reads on between them.
+	const maxRace = 100
+	maps.DeleteFunc(past, func(_ strategy.TopicPartition, records int64) bool { return records <= maxRace })
+	if len(past) == 0 {
+		return nil
+	}
+
+	var list []string
+	for _, p := range slices.SortedFunc(maps.Keys(past), strategy.TopicPartition.Compare) {
+		list = append(list, fmt.Sprintf("%s:%d", p.Topic, p.Partition))
+	}
+	return []string{fmt.Sprintf("commits are up to %d records past the log's end, so the lag counts as 0, in %s",
+		slices.Max(slices.Collect(maps.Values(past))), words.Clip(strings.Join(list, ", "), 80))}
 }
 
 // names returns the topics of a sorted list of partitions.

@@ -137,6 +137,21 @@ func TestNoGroup(t *testing.T) {
 
 // A group without members still shows its committed offsets, and reports its
 // partitions as unowned.
+func TestReadRemarksOnCommitPastTheEnd(t *testing.T) {
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		c, client := start(t, embedded.Topic{Name: "t", Partitions: 2, Records: []int{5, 7}})
+		commit(t, c, "quiet", "t", 0, 5005)
+		commit(t, c, "quiet", "t", 1, 9)
+
+		got := strings.Join(read(t, client, "quiet").Remarks, "\n")
+
+		const want = "commits are up to 5000 records past the log's end, so the lag counts as 0, in t:0"
+		if got != want {
+			t.Errorf("Read().Remarks = %q, want %q", got, want)
+		}
+	})
+}
+
 func TestEmptyGroup(t *testing.T) {
 	embeddedtest.Virtual(t, func(t *testing.T) {
 		c, client := start(t, embedded.Topic{Name: "t", Partitions: 2, Records: []int{5, 7}})

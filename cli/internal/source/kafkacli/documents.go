@@ -95,12 +95,13 @@ func (p *parser) document(raw []byte) error {
 }
 
 type jsonPartition struct {
-	Partition, Lag json.Number
-	Racks          []string
+	Partition, Lag, Committed, End json.Number
+	Racks                          []string
 }
 
 func (j jsonPartition) row(topic string) cells {
-	return cells{topicField: topic, partitionField: string(j.Partition), lagField: string(j.Lag)}
+	return cells{topicField: topic, partitionField: string(j.Partition), lagField: string(j.Lag),
+		commitField: string(j.Committed), endField: string(j.End)}
 }
 
 func joinNumbers(list []int) string {

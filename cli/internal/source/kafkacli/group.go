@@ -37,6 +37,9 @@ type Group struct {
 	InstancesUnknown bool
 	// Notes tell the user what was skipped, inferred or contradictory.
 	Notes []string
+	// PastEnd holds how many records each commit is past the log's end. That is
+	// negative for a partition with lag.
+	PastEnd map[strategy.TopicPartition]int64
 
 	own       *ownDocument
 	unread    []string // see DropUnread

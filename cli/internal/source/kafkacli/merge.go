@@ -332,6 +332,7 @@ func (m *merger) countPartitions(earlier []*section) error {
 		m.note("no row shows %d of the %d partitions; assuming that they have no owner", missing, m.total-before)
 	}
 
+	m.PastEnd = map[strategy.TopicPartition]int64{}
 	for _, r := range slices.Concat(m.rows[lagRows], m.rows[ownerRows]) {
 		if !m.layout.lags || r.partitions == nil {
 			continue
@@ -341,7 +342,14 @@ func (m *merger) countPartitions(earlier []*section) error {
 			topic.Lag = slices.Repeat([]int64{-1}, int(topic.Partitions))
 		}
 		if lag, err := strconv.ParseInt(r.cells[lagField], 10, 64); err == nil {
-			topic.Lag[r.partitions[0].Partition] = max(0, lag) // the printed lag can be negative after log truncation
+			topic.Lag[r.partitions[0].Partition] = max(0, lag)
+			m.PastEnd[r.partitions[0]] = -lag
+		}
+
+		// Some tools print a negative lag as 0.
+		commit, _ := strconv.ParseInt(r.cells[commitField], 10, 64)
+		if end, err := strconv.ParseInt(r.cells[endField], 10, 64); err == nil && end >= 0 {
+			m.PastEnd[r.partitions[0]] = commit - end
 		}
 	}
 	return nil

@@ -19,6 +19,8 @@ const (
 	topicField
 	partitionField
 	lagField
+	commitField
+	endField // the log end offset
 	memberField
 	ownerField // client id and host in one column, as printed up to Kafka 0.10.1
 	instanceField
@@ -62,9 +64,9 @@ var columns = map[string]column{
 	"TOPIC":               {field: topicField},
 	"PARTITION":           {partitionField, `\d+|-`, ""},
 	"LEADER-EPOCH":        {ignored, number, ""},
-	"CURRENT-OFFSET":      {ignored, number, ""},
+	"CURRENT-OFFSET":      {commitField, number, ""},
 	"LOG-START-OFFSET":    {ignored, number, ""},
-	"LOG-END-OFFSET":      {ignored, number, ""},
+	"LOG-END-OFFSET":      {endField, number, ""},
 	"LAG":                 {lagField, number, ""},
 	"OWNER":               {field: ownerField},
 	"CONSUMER-ID":         {field: memberField},
