@@ -117,13 +117,25 @@ const (
 	saramaNumberOrder = "sarama-1.63-roundrobin"
 )
 
+// defaultModels has the model of each client's default strategy, unless that is
+// Java's range.
+var defaultModels = map[clients.Client]string{
+	clients.FranzGo: "cooperative-sticky", clients.Assignkit: "cooperative-sticky",
+	clients.KafkaGo: "kafka-go-range", clients.KafkaJS: "roundrobin",
+}
+
 // candidateModels lists the models to try, most likely first. Several may
-// reproduce the assignment and yet differ after a change, so those of the
-// group's client lead.
+// reproduce the assignment and yet differ after a change, so the client's
+// default leads, and its other models follow. A model may be listed twice.
 func (s *Case) candidateModels() []string {
 	used := s.clients()
 
-	var own, usual, others []string
+	var defaults, own, usual, others []string
+	if s.Origin.Protocol == "" && !s.Origin.BrokerAssigned {
+		for _, client := range used {
+			defaults = append(defaults, cmp.Or(defaultModels[client], "range-even"))
+		}
+	}
 	for _, spec := range s.Origin.modelSpecs() {
 		switch client := clients.ByModel(spec); {
 		case client == "":
@@ -139,7 +151,7 @@ func (s *Case) candidateModels() []string {
 			others = append(others, spec)
 		}
 	}
-	return slices.Concat(own, usual, others)
+	return slices.Concat(defaults, own, usual, others)
 }
 
 // modelSpecs lists the strategies that the group's protocol name may refer to,

@@ -9,6 +9,7 @@ import (
 
 	"github.com/assignkit/assignkit/cli/internal/clientassign"
 	"github.com/assignkit/assignkit/cli/internal/clients"
+	"github.com/assignkit/assignkit/cli/internal/judge"
 	"github.com/assignkit/assignkit/cli/internal/output"
 	"github.com/assignkit/assignkit/cli/internal/specs"
 	"github.com/assignkit/assignkit/simulation"
@@ -31,6 +32,9 @@ type OwnStrategy struct {
 	// eitherSarama says that both models of Sarama's roundrobin reproduce the
 	// present assignment, but may differ after a change.
 	eitherSarama bool
+	// rival is a sentence on the first other model that fits an inferred
+	// strategy, but predicts something else. It may be empty.
+	rival string
 }
 
 // OwnStrategy looks for a model of a real group's strategy. It returns nil if there
@@ -47,10 +51,38 @@ func (s *Case) OwnStrategy(ctx context.Context) (*OwnStrategy, error) {
 
 	own := &OwnStrategy{Spec: spec, Protocol: cmp.Or(s.Origin.Protocol, a.Name()), Reproduces: reproduces}
 	own.Inferred = s.Origin.Protocol == ""
-	own.MayBeSticky = own.Inferred && s.isKeptBy(ctx, "sticky")
+	own.MayBeSticky = own.Inferred && !own.IsSticky() && s.isKeptBy(ctx, "sticky")
 	own.eitherSarama = spec == saramaTextOrder && s.orderMayMatter() && s.isKeptBy(ctx, saramaNumberOrder)
 	own.Approximate = !own.Reproduces || own.Inferred || own.whyInexact(&s.Scenario.Group) != ""
+
+	for _, other := range s.candidateModels() {
+		fits := own.Inferred && own.rival == "" && other != spec && s.isKeptBy(ctx, other)
+		if fits && s.predict(ctx, other) != s.predict(ctx, spec) {
+			own.rival = ". " + other + " also fits, and predicts " + s.predict(ctx, other)
+		}
+	}
 	return own, strategy.Close(a)
+}
+
+// predict words a model's outcome. Without events, that is the outcome of a
+// join, because bench and --what-if make changes of their own.
+func (s *Case) predict(ctx context.Context, spec string) string {
+	scenario, change := s.Scenario, ""
+	scenario.Group = *judge.Unweighted(&scenario.Group)
+	if len(scenario.Events) == 0 {
+		scenario.Events = []simulation.Event{simulation.Join{Count: 1}}
+		change = " for a join"
+	}
+	result, err := Run(ctx, &scenario, spec)
+	if err != nil {
+		return "a failure"
+	}
+
+	moves := 0
+	for _, step := range result.Steps {
+		moves += step.Metrics.Voluntary + step.Metrics.Forced
+	}
+	return fmt.Sprintf("skew %.4g and about %d moves%s", result.Steps[len(result.Steps)-1].Metrics.Skew, moves, change)
 }
 
 // orderMayMatter reports whether Sarama's two orders of partitions may differ at
@@ -97,7 +129,7 @@ func (s *Case) Accuracy(own *OwnStrategy, noun string) string {
 		if own.MayBeSticky {
 			text += ", but a sticky strategy could too"
 		}
-		return text + ". Add the output of --describe --state, or give --strategy."
+		return text + own.rival + ". Add the output of --describe --state, or give --strategy."
 	}
 
 	protocol := output.Clean(own.Protocol)
