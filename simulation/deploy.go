@@ -198,6 +198,8 @@ func (s *deploySpan) runWithRevisions(
 
 	// Revisions have no effect on an eager assignor, so run its cooperative
 	// form.
+	eager := start.protocolWith(assignor) == strategy.ProtocolEager
+	start.eager = false
 	rerun := &runner{state: start, assignor: strategy.Cooperative(assignor)}
 	rerun.rollout = preview.NewRollout(cmp.Or(options.CloseTimeout, 30*time.Second))
 	defer rerun.closeHooks(ctx)
@@ -210,7 +212,6 @@ func (s *deploySpan) runWithRevisions(
 		return nil, fmt.Errorf("the run with revisions failed: %w", err)
 	}
 
-	eager := strategy.ProtocolOf(assignor) == strategy.ProtocolEager
 	return &RevisionMoves{Moves: rerun.revoked, CooperativeForm: eager}, nil
 }
 

@@ -86,6 +86,7 @@ type Step struct {
 // partitions. Before each new round, members take their assigned partitions,
 // owners revoke the others, and the generation increases by one. Members expect
 // the partitions that were withheld for them, as consumers with hand-over do.
+// With [Scenario.Eager], its step has one round instead, and nobody drains.
 //
 // Under a cooperative assignor, a dynamic member that owns partitions drains
 // before it leaves, as a consumer does in Close. The step's first round still

@@ -18,7 +18,7 @@ func (r *runner) beginDrain(applied *change, gone []strategy.Member) (err error)
 	defer strategy.Recover(&err)
 	current := r.state
 	drains := !current.noDrain || r.rollout != nil // only members that drain have revisions
-	if len(applied.stop) == 0 || r.played || !drains || !handsOver(r.assignor) {
+	if len(applied.stop) == 0 || r.played || !drains || !current.handsOver(r.assignor) {
 		return nil
 	}
 
@@ -39,7 +39,7 @@ func (r *runner) beginDrain(applied *change, gone []strategy.Member) (err error)
 	}
 	current.stopping = merged(current.stopping, stopping)
 
-	if chosen, _ := r.chosen(current.group()); !handsOver(chosen) {
+	if chosen, _ := r.chosen(current.group()); !current.handsOver(chosen) {
 		current.stopping = nil
 	}
 
@@ -55,8 +55,8 @@ func (r *runner) beginDrain(applied *change, gone []strategy.Member) (err error)
 
 // handsOver reports whether consumers with this assignor drain before they
 // leave. Java's sticky format and those of other clients cannot report that.
-func handsOver(a strategy.Assignor) bool {
-	return strategy.ProtocolOf(a) == strategy.ProtocolCooperative &&
+func (s *state) handsOver(a strategy.Assignor) bool {
+	return s.protocolWith(a) == strategy.ProtocolCooperative &&
 		a.Name() != protocol.StickyName && !describe.IsRaw(a) && !describe.RunsOnBroker(a)
 }
 

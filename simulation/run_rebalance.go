@@ -52,7 +52,7 @@ func (r *runner) runRound(ctx context.Context, step *Step) (again bool, err erro
 	// r.hooks belong to r.assignor, so a substitute gets its own for this
 	// round.
 	chosen, substitute := r.chosen(group)
-	protocol := strategy.ProtocolOf(chosen)
+	protocol := r.state.protocolWith(chosen)
 	hooks := r.hooks
 	if substitute {
 		hooks = preview.NewHooks(group.Name, chosen)
@@ -122,6 +122,14 @@ func (r *runner) chosen(g *strategy.Group) (a strategy.Assignor, substitute bool
 		return c.Choose(g)
 	}
 	return r.assignor, false
+}
+
+// protocolWith returns the protocol that the members follow with an assignor.
+func (s *state) protocolWith(a strategy.Assignor) strategy.Protocol {
+	if s.eager {
+		return strategy.ProtocolEager
+	}
+	return strategy.ProtocolOf(a)
 }
 
 // revokes reports whether a member loses a partition. A cooperative member then

@@ -52,6 +52,11 @@ type Scenario struct {
 	// hand-over, and in other clients; see [Run].
 	NoDrain bool
 
+	// Eager makes members revoke all their partitions in each rebalance, even if
+	// the assignor is cooperative. Members under saramawrap do that if Sarama's
+	// configuration has an eager strategy.
+	Eager bool
+
 	// Strategies lists the scenario's strategy specifications, such as
 	// "sticky", for the caller to parse. The list may be empty.
 	Strategies []string

@@ -37,6 +37,7 @@ type state struct {
 	// members, and both are in canonical order.
 	stopping, starting []strategy.Member
 	noDrain            bool // see Scenario.NoDrain
+	eager              bool // see Scenario.Eager
 
 	hosts     map[string]string // by member id; it keeps those of members that have left
 	hostLabel string            // see Scenario.HostLabel
@@ -77,6 +78,7 @@ func newState(scenario *Scenario) (*state, error) {
 		hostLabel:   scenario.HostLabel,
 		describe:    scenario.Describe,
 		userDataFor: scenario.UserDataFor,
+		eager:       scenario.Eager,
 		noDrain:     scenario.NoDrain,
 	}
 	wrap := func(err error) error { return inEvent(0, "start", err) }

@@ -56,13 +56,16 @@ func (o *Options) liveGroup(ctx context.Context) ([]Case, error) {
 	}
 
 	// Only the group's own assignor can decode the members' user data.
-	scenario := simulation.Scenario{Group: group}
+	scenario := simulation.Scenario{Group: group, Eager: described.Eager}
 	if described.Type == live.Classic {
 		scenario.UserDataFor = described.Protocol
 	}
 
 	loaded := Case{Scenario: scenario, Origin: origin}
 	loaded.assume(o.joinerAssumption(&group))
+	if described.MayBeEager && !loaded.neverDrains() {
+		loaded.assume("members rebalance cooperatively, which their last joins do not show")
+	}
 	return []Case{loaded}, nil
 }
 
@@ -160,8 +163,9 @@ func (o *Options) checkLive(g *live.Group) error {
 	return nil
 }
 
-// MeasureRates gives a live group the signal rate, if an assignor declares it.
-// If the measurement fails, the signal stays missing, as it does for a leader.
+// MeasureRates gives a live group the signal rate, if an assignor declares it
+// and --signal does not give it. If the measurement fails, the signal stays
+// missing, as it does for a leader.
 func (o *Options) MeasureRates(ctx context.Context, s *Case, assignors ...strategy.Assignor) {
 	if o.client == nil || !slices.ContainsFunc(assignors, declaresRate) {
 		return

@@ -10,6 +10,7 @@ import (
 	"github.com/assignkit/assignkit/internal/guard"
 	"github.com/assignkit/assignkit/internal/host/describe"
 	"github.com/assignkit/assignkit/internal/host/round"
+	"github.com/assignkit/assignkit/internal/partitionlist"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -46,33 +47,28 @@ func Join(ctx context.Context, hooks *Hooks, p strategy.Protocol, g *strategy.Gr
 	// Any other subscription decodes to what the scenario states, except in
 	// Java's sticky format, which puts the owned partitions into the user data.
 	all := hooks.Exist() || hooks.format.Name == protocol.StickyName
-	join, err := e.decodeJoin(ctx, func(i int) bool {
-		return all || len(g.Members[i].Expecting) > 0
-	})
+	join, err := e.decodeJoin(ctx, func(m *strategy.Member) bool { return all || len(m.Expecting) > 0 })
 	if err != nil {
 		return nil, err
 	}
 
 	decoded := *g
 	decoded.Members = slices.Clone(g.Members)
-	next := 0
-	for i := range decoded.Members {
-		if m := &decoded.Members[i]; next < len(join.Members) && join.Members[next].ID == m.ID {
-			m.UserData, m.Expecting = join.Members[next].UserData, join.Members[next].Expecting
-			next++
-		}
+	for _, sent := range join.Members {
+		i, _ := slices.BinarySearchFunc(g.Members, sent, func(a, b strategy.Member) int { return a.Compare(&b) })
+		decoded.Members[i].UserData, decoded.Members[i].Expecting = sent.UserData, sent.Expecting
 	}
 	e.Group = &decoded
 	return e, nil
 }
 
 // decodeJoin returns what the leader reads from the subscriptions of the wanted
-// members, given by index, and of those with user data. Encoding all members in
-// each round would take a third of the time of a large deploy.
+// members, and of those with user data. Encoding all members in each round
+// would take a third of the time of a large deploy.
 //
 // It keeps a result that has all members, because a round calls each UserData
 // hook only once.
-func (e *Exchange) decodeJoin(ctx context.Context, wanted func(member int) bool) (*protocol.Join, error) {
+func (e *Exchange) decodeJoin(ctx context.Context, wanted func(*strategy.Member) bool) (*protocol.Join, error) {
 	if e.join != nil {
 		return e.join, nil
 	}
@@ -80,7 +76,7 @@ func (e *Exchange) decodeJoin(ctx context.Context, wanted func(member int) bool)
 	var joined []protocol.JoinMember
 	for i := range e.members {
 		m := &e.members[i]
-		if m.UserData == nil && !wanted(i) {
+		if m.UserData == nil && !wanted(m) {
 			continue
 		}
 
@@ -133,6 +129,15 @@ func (e *Exchange) Decide(ctx context.Context, t *strategy.Table, r round.Round)
 	// leader. Timeouts would make the result depend on the machine's speed.
 	r.Group, r.NoTimeouts = DeclaredFrom(t, r.Assignor, e.input(t)), true
 	e.round = &r
+
+	// A cooperative assignor may serve eager members, which have released all
+	// their partitions. The leader then withholds none.
+	if e.protocol != strategy.ProtocolOf(r.Assignor) {
+		r.Join = &protocol.Join{Released: map[string]*protocol.Previous{}}
+		for _, m := range r.Group.Members {
+			r.Join.Released[m.ID] = &protocol.Previous{Generation: m.Generation, Partitions: m.Owned}
+		}
+	}
 	return guard.Await(ctx, func() (*round.Decision, error) { return r.Decide(ctx) })
 }
 
@@ -167,12 +172,12 @@ func (e *Exchange) Sync(ctx context.Context, d *round.Decision) (map[string]prot
 		return nil, nil
 	}
 
-	moving, err := movers(d)
-	if err != nil {
-		return nil, err
+	awaits := map[string]bool{}
+	for _, u := range a.Unassigned {
+		awaits[u.For] = true
 	}
-	join, err := e.decodeJoin(ctx, func(i int) bool {
-		return sendsData || e.members[i].Draining || moving[e.members[i].ID]
+	join, err := e.decodeJoin(ctx, func(m *strategy.Member) bool {
+		return sendsData || m.Draining || awaits[m.ID] || !partitionlist.ContainsAll(a.Members[m.ID], m.Owned)
 	})
 	if err != nil {
 		return nil, err
@@ -199,22 +204,4 @@ func (e *Exchange) Sync(ctx context.Context, d *round.Decision) (map[string]prot
 		}
 	}
 	return hints, nil
-}
-
-// movers returns the IDs of the present and next owners of withheld partitions.
-func movers(d *round.Decision) (map[string]bool, error) {
-	table, err := strategy.Tabulate(d.Group)
-	if err != nil {
-		return nil, err
-	}
-
-	ids := map[string]bool{}
-	for _, u := range d.Assignment.Unassigned {
-		ids[u.For] = true
-		number := handover.PartitionNumber(table, strategy.TopicPartition{Topic: u.Topic, Partition: u.Partition})
-		if number >= 0 && table.Owner(number) >= 0 {
-			ids[table.Group.Members[table.Owner(number)].ID] = true
-		}
-	}
-	return ids, nil
 }

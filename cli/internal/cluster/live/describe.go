@@ -182,6 +182,7 @@ func (g *Group) classicMembers(described *sarama.GroupDescription) {
 	}
 	join := protocol.DecodeJoin(described.Protocol, joined)
 
+	g.detectEager(join)
 	g.Deploy = deploy.Roles{}
 	remarks := map[string]protocol.Remark{}
 	for _, r := range join.Remarks {
@@ -221,6 +222,26 @@ func (g *Group) classicMembers(described *sarama.GroupDescription) {
 		member.Owned = partitionlist.Normalize(assignment.Partitions, maxPartition)
 		g.Deploy.Add(member.ID, deploy.DecodeRole(assignment.UserData))
 		g.Members = append(g.Members, member)
+	}
+}
+
+// detectEager finds out whether the members run a cooperative assignor eagerly.
+// An eager member joins without the partitions that it had. One cooperative
+// member may do so too, to ask for a rebalance.
+func (g *Group) detectEager(join *protocol.Join) {
+	released := 0
+	for i, member := range join.Members {
+		switch last := join.Released[member.ID]; {
+		case join.Follows[i] || last == nil && len(member.Owned) > 0:
+			return
+		case last != nil && len(last.Partitions) > 0:
+			released++
+		}
+	}
+
+	if strings.HasPrefix(g.Protocol, "cooperative-") {
+		g.Eager = released > 1 || released == 1 && !join.Reassign
+		g.MayBeEager = !g.Eager
 	}
 }
 

@@ -53,6 +53,11 @@ type Group struct {
 	Load    *Load
 	LoadErr error
 
+	// Eager is true if the assignor is cooperative, but the members' last joins
+	// show that all of them revoke everything in a rebalance. MayBeEager is true
+	// if the joins show neither protocol, as in a group's first generation.
+	Eager, MayBeEager bool
+
 	OffsetsUnknown bool // the coordinator did not return the committed offsets
 	// CommitsUnknown is true if the caller could not find out whether clients
 	// commit offsets without joining the group. See [Topic.Standalone].
