@@ -126,6 +126,7 @@ func (s *Case) Doubts(
 	if s.HasPods() && s.Scenario.HostLabel == "" && slices.ContainsFunc(absent, isLabel) {
 		note += ". To put each member's pod into a label, add --host-label KEY"
 	}
+	note += SignalAdvice(absent)
 	names = append(names, absent...)
 	doubts = append(doubts, note)
 	return names, doubts

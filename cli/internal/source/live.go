@@ -167,7 +167,7 @@ func (o *Options) checkLive(g *live.Group) error {
 // and --signal does not give it. If the measurement fails, the signal stays
 // missing, as it does for a leader.
 func (o *Options) MeasureRates(ctx context.Context, s *Case, assignors ...strategy.Assignor) {
-	if o.client == nil || !slices.ContainsFunc(assignors, declaresRate) {
+	if o.client == nil || o.Signals[strategy.SignalRate] != "" || !slices.ContainsFunc(assignors, declaresRate) {
 		return
 	}
 	rates, err := live.MeasureRates(ctx, o.client, s.Scenario.Group.Topics)

@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/assignkit/assignkit/cli/internal/input"
@@ -52,6 +53,11 @@ func (o *Options) Load(ctx context.Context) ([]Case, error) {
 		return nil, err
 	}
 	inputs, err := o.source(ctx)
+	for _, name := range slices.Sorted(maps.Keys(o.Signals)) {
+		if err == nil {
+			inputs, err = o.applySignal(name, inputs)
+		}
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -5,6 +5,7 @@ package bench
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"strings"
 
@@ -319,7 +320,7 @@ func (o *options) check(cmd *cobra.Command) error {
 
 	if !o.list {
 		read := append([]string{o.compare, o.groupFlags.Import, o.groupFlags.MemberTable}, o.workloads...)
-		return input.CheckOutputs(read, o.html, o.junit)
+		return input.CheckOutputs(slices.AppendSeq(read, maps.Values(o.groupFlags.Signals)), o.html, o.junit)
 	}
 
 	// --list runs nothing, so the flags of a run would have no effect.

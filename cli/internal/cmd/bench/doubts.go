@@ -1,6 +1,7 @@
 package bench
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"strings"
@@ -51,7 +52,7 @@ func (o *options) missingDoubt(r *bench.Result) string {
 		text += ". A live group measures no undeclared signal either; " + diagnose.DeclareAdvice
 	case o.own != nil && o.own.Origin != nil:
 	case o.own != nil:
-		text += ". --members takes --label, --racks and properties; signals of partitions need --import or --brokers"
+		text += cmp.Or(source.SignalAdvice(r.MissingInputs), ". --members takes --label, --racks and properties")
 	case !isFile(r.Workload):
 		text += ". Generated workloads take --label, --racks and --topics; other inputs need a scenario or a trace"
 	}

@@ -5,6 +5,7 @@ package simulate
 import (
 	"cmp"
 	"context"
+	"maps"
 	"slices"
 
 	"github.com/spf13/cobra"
@@ -348,7 +349,8 @@ func (o *options) check() error {
 	case o.html == "-":
 		return cmdutil.Usage("--html needs a file name; it cannot write to standard output")
 	}
-	return cmp.Or(o.Check(), input.CheckOutputs([]string{o.File, o.Import, o.Trace, o.MemberTable}, o.html, o.junit))
+	read := slices.AppendSeq([]string{o.File, o.Import, o.Trace, o.MemberTable}, maps.Values(o.Signals))
+	return cmp.Or(o.Check(), input.CheckOutputs(read, o.html, o.junit))
 }
 
 // mayStopMembers reports whether the input can have events that stop members.

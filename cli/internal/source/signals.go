@@ -1,0 +1,69 @@
+package source
+
+import (
+	"bufio"
+	"encoding/json/v2"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/assignkit/assignkit/internal/format/jsonread"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// signalExample shows the format of the file that --signal names.
+const signalExample = `{"orders": [9, 1, 1, 1]}`
+
+// addSignal parses a value of --signal. A leader refuses the name uptime too.
+func (o *Options) addSignal(text string) error {
+	name, file, _ := strings.Cut(text, "=")
+	if name == "" || file == "" || name == strategy.SignalUptime || o.Signals[name] != "" {
+		return fmt.Errorf("%q must be NAME=FILE, with a name that is neither repeated nor uptime", text)
+	}
+	o.Signals[name] = file
+	return nil
+}
+
+// applySignal gives the values of one --signal to the initial topics of the
+// cases. Like a live leader, it ignores the file's other topics, and reports a
+// topic without values. The simulation checks that the numbers are within a
+// leader's limits, which allow negative ones.
+func (o *Options) applySignal(name string, cases []Case) ([]Case, error) {
+	return o.read(o.Signals[name], maxInput, func(file string, in *bufio.Reader) ([]Case, error) {
+		var values map[string][]float64
+		if err := json.UnmarshalRead(in, &values); err != nil {
+			return nil, fmt.Errorf("%s is not JSON such as %s: %w", file, signalExample, jsonread.Unquoted(err))
+		}
+
+		for _, c := range cases {
+			for i, topic := range c.Scenario.Group.Topics {
+				if n := len(values[topic.Name]); n != int(topic.Partitions) {
+					return nil, fmt.Errorf("%s: %d numbers for the %d partitions of topic %q; the file has %q", file,
+						n, topic.Partitions, topic.Name, slices.Sorted(maps.Keys(values))[:min(len(values), 5)])
+				}
+
+				signals := maps.Collect(maps.All(topic.Signals)) // other topics may share the old map
+				signals[name] = values[topic.Name]
+				c.Scenario.Group.Topics[i].Signals = signals
+			}
+		}
+		return cases, nil
+	})
+}
+
+// SignalAdvice returns a sentence on how to give a preview the first signal
+// among the missing inputs, or "" if there is none.
+func SignalAdvice(missing []string) string {
+	for _, input := range missing {
+		switch name, isSignal := strings.CutPrefix(input, "signal "); {
+		case name == strategy.SignalUptime:
+			return ". Give members an uptime, as in --members a,uptime=10m or simulate --set a:uptime=10m"
+		case name == strategy.SignalActive || name == strategy.SignalLag || name == strategy.SignalRate:
+			return ". Give each partition's value with --signal " + name + "=FILE, as in " + signalExample
+		case isSignal && !strings.Contains(name, " of topic "): // assignors do not say who has a signal
+			return ". Give it to partitions with --signal " + name + "=FILE, or to a member with signal." + name + "=N"
+		}
+	}
+	return ""
+}
