@@ -10,6 +10,7 @@ import (
 	"github.com/assignkit/assignkit/internal/guard"
 	"github.com/assignkit/assignkit/internal/host/describe"
 	"github.com/assignkit/assignkit/internal/host/round"
+	"github.com/assignkit/assignkit/internal/partitionlist"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -28,7 +29,7 @@ type Exchange struct {
 	hooks    *Hooks
 	protocol strategy.Protocol
 	members  []strategy.Member // as the scenario states them
-	join     *protocol.Join    // nil until it is needed
+	join     *protocol.Join    // nil until all members have been encoded
 	round    *round.Round      // nil before Decide
 }
 
@@ -43,45 +44,58 @@ func Join(ctx context.Context, hooks *Hooks, p strategy.Protocol, g *strategy.Gr
 		return e, nil
 	}
 
-	err := e.decodeJoin(ctx)
+	// Any other subscription decodes to what the scenario states, except in
+	// Java's sticky format, which puts the owned partitions into the user data.
+	all := hooks.Exist() || hooks.format.Name == protocol.StickyName
+	join, err := e.decodeJoin(ctx, func(m *strategy.Member) bool { return all || len(m.Expecting) > 0 })
 	if err != nil {
 		return nil, err
 	}
 
 	decoded := *g
 	decoded.Members = slices.Clone(g.Members)
-	for i := range decoded.Members {
-		m, sent := &decoded.Members[i], &e.join.Members[i]
-		m.UserData, m.Expecting = sent.UserData, sent.Expecting
+	for _, sent := range join.Members {
+		i, _ := slices.BinarySearchFunc(g.Members, sent, func(a, b strategy.Member) int { return a.Compare(&b) })
+		decoded.Members[i].UserData, decoded.Members[i].Expecting = sent.UserData, sent.Expecting
 	}
 	e.Group = &decoded
 	return e, nil
 }
 
-// decodeJoin sets e.join to what the leader reads from the members'
-// subscriptions. It does so once, as a round calls each UserData hook only
-// once.
-func (e *Exchange) decodeJoin(ctx context.Context) error {
+// decodeJoin returns what the leader reads from the subscriptions of the wanted
+// members, and of those with user data. Encoding all members in each round
+// would take a third of the time of a large deploy.
+//
+// It keeps a result that has all members, because a round calls each UserData
+// hook only once.
+func (e *Exchange) decodeJoin(ctx context.Context, wanted func(*strategy.Member) bool) (*protocol.Join, error) {
 	if e.join != nil {
-		return nil
+		return e.join, nil
 	}
 
-	joined := make([]protocol.JoinMember, len(e.members))
+	var joined []protocol.JoinMember
 	for i := range e.members {
 		m := &e.members[i]
+		if m.UserData == nil && !wanted(m) {
+			continue
+		}
+
 		data, err := e.hooks.UserData(ctx, m)
 		if err != nil {
-			return err
+			return nil, err
 		}
 		metadata, err := e.subscription(e.hooks.format, m, data)
 		if err != nil {
-			return fmt.Errorf("encoding the subscription of member %q: %w", m.ID, err)
+			return nil, fmt.Errorf("encoding the subscription of member %q: %w", m.ID, err)
 		}
-		joined[i] = protocol.JoinMember{ID: m.ID, InstanceID: m.InstanceID, Metadata: metadata}
+		joined = append(joined, protocol.JoinMember{ID: m.ID, InstanceID: m.InstanceID, Metadata: metadata})
 	}
 
-	e.join = e.hooks.format.DecodeJoin(joined)
-	return nil
+	join := e.hooks.format.DecodeJoin(joined)
+	if len(joined) == len(e.members) {
+		e.join = join
+	}
+	return join, nil
 }
 
 // subscription encodes m's JoinGroup metadata with the assignor's user data. It
@@ -115,6 +129,15 @@ func (e *Exchange) Decide(ctx context.Context, t *strategy.Table, r round.Round)
 	// leader. Timeouts would make the result depend on the machine's speed.
 	r.Group, r.NoTimeouts = DeclaredFrom(t, r.Assignor, e.input(t)), true
 	e.round = &r
+
+	// A cooperative assignor may serve eager members, which have released all
+	// their partitions. The leader then withholds none.
+	if e.protocol != strategy.ProtocolOf(r.Assignor) {
+		r.Join = &protocol.Join{Released: map[string]*protocol.Previous{}}
+		for _, m := range r.Group.Members {
+			r.Join.Released[m.ID] = &protocol.Previous{Generation: m.Generation, Partitions: m.Owned}
+		}
+	}
 	return guard.Await(ctx, func() (*round.Decision, error) { return r.Decide(ctx) })
 }
 
@@ -138,7 +161,8 @@ func (e *Exchange) input(t *strategy.Table) *strategy.Group {
 
 // Sync sends a valid decision to the members, and returns the hand-over hints
 // by member id. The assignments are encoded and decoded as in a live group, so
-// that user data that is too large shows.
+// that user data that is too large shows. A member that neither gives up nor
+// awaits a partition, and is not draining, may get no hints.
 func (e *Exchange) Sync(ctx context.Context, d *round.Decision) (map[string]protocol.UserData, error) {
 	a, generation := &d.Assignment, d.Group.Generation
 	// Encoding is needless if no hook receives it and it has no user data.
@@ -148,18 +172,24 @@ func (e *Exchange) Sync(ctx context.Context, d *round.Decision) (map[string]prot
 		return nil, nil
 	}
 
-	err := e.decodeJoin(ctx)
+	awaits := map[string]bool{}
+	for _, u := range a.Unassigned {
+		awaits[u.For] = true
+	}
+	join, err := e.decodeJoin(ctx, func(m *strategy.Member) bool {
+		return sendsData || m.Draining || awaits[m.ID] || !partitionlist.ContainsAll(a.Members[m.ID], m.Owned)
+	})
 	if err != nil {
 		return nil, err
 	}
 
-	e.round.Join, e.round.HandOver = e.join, &handover.Timing{}
+	e.round.Join, e.round.HandOver = join, &handover.Timing{}
 	_, hints := e.round.Arrange(ctx, d) // no member prepares, so no move is postponed
 	if !sendsData {
 		return hints, nil
 	}
 
-	encoded, err := e.join.EncodeAssignments(generation, a, hints)
+	encoded, err := join.EncodeAssignments(generation, a, hints)
 	if err != nil {
 		return nil, err
 	}
