@@ -6,6 +6,7 @@ import (
 	"context"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 
 	"github.com/IBM/sarama"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -14,6 +15,7 @@ import (
 	"github.com/assignkit/assignkit/consumer/saramagroup"
 	"github.com/assignkit/assignkit/consumer/saramawrap"
 	"github.com/assignkit/assignkit/franzbalancer"
+	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -100,7 +102,15 @@ func (s seat) wrapperOptions() saramawrap.Options {
 func (s seat) constructor() player {
 	group, err := s.wrapperOptions().NewConsumerGroup(s.brokers, "g", s.saramaConfig())
 	s.must(err)
-	return player{rejoin: group.(saramawrap.Group).Rejoin, stop: loop(group, idleHandler{setUp: func() {}})}
+
+	// A member without partitions sends heartbeats while it still looks for a
+	// second round. It would take the next step's round for that one, and join it
+	// without a generation. So the member has started only once Setup has run.
+	var started atomic.Bool
+	stop := loop(group, idleHandler{setUp: func() { started.Store(true) }})
+	s.Cleanup(stop)
+	embeddedtest.Eventually(s, "the member's Setup", started.Load)
+	return player{rejoin: group.(saramawrap.Group).Rejoin, stop: stop}
 }
 
 func (s seat) attach() player {
