@@ -19,12 +19,6 @@ func (x *explainer) correct() {
 
 	// Spread, Locality, PerTopic and Host change the order of the objectives,
 	// which Derive does not know.
-	if x.spread != nil {
-		decided := solverinput.ExplainSpread(x.explanation)
-		if decided {
-			return
-		}
-	}
 	if x.config.Locality {
 		localized := moved && x.solved.Moves[index].Reason == weighted.Localized
 		decided := solverinput.ExplainLocality(x.explanation, localized)
@@ -32,8 +26,8 @@ func (x *explainer) correct() {
 			return
 		}
 	}
-	if x.config.PerTopic {
-		decided := solverinput.ExplainPerTopic(x.explanation)
+	if x.config.PerTopic || x.spread != nil {
+		decided := solverinput.ExplainPerTopic(x.explanation, x.spread != nil)
 		if decided {
 			return
 		}

@@ -251,11 +251,8 @@ func (a *Assignor) Balance(ctx context.Context, table *strategy.Table) (balance 
 		balance.Capacities[m] = min(capacity, strategy.MaxWeight)
 	}
 
-	switch {
-	case a.config.PerTopic:
+	if a.config.PerTopic {
 		balance.Of = strategy.BalancesTopics
-	case a.spread != nil:
-		balance.Of = strategy.BalancesClasses
 	}
 	balance.Assignor = a.Name()
 	balance.Host = a.config.Host

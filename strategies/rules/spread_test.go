@@ -154,24 +154,25 @@ func TestSpreadRefusesAClassForEachPartition(t *testing.T) {
 // The two take turns, and each starts from an assignment of its own.
 func BenchmarkSpread(b *testing.B) {
 	perTopic := mustNew(b, rules.Config{PerTopic: true})
-	for _, size := range []struct{ members, partitions int }{{200, 10_000}, {2_000, 100_000}} {
-		for _, topics := range []int{1, 10, 100} {
-			for _, c := range []struct {
-				name             string
-				spread, perTopic strategy.Assignor
-			}{
-				{name: "sticky", spread: sticky.Assignor{Spread: byActive}, perTopic: sticky.Assignor{PerTopic: true}},
-				{name: "active", spread: mustNew(b, rules.Config{Spread: "partition.active"}), perTopic: perTopic},
-				{name: "rate", spread: mustNew(b, rules.Config{Spread: "partition.rate > 900"}), perTopic: perTopic},
-			} {
-				shape := bench.Shape{
-					Topics: topics, Partitions: size.partitions / topics, Members: size.members,
-					Subscriptions: bench.Equal,
-				}
-				b.Run(fmt.Sprintf("%s/by=%s", shape, c.name), func(b *testing.B) {
-					compareJoins(b, shape, strategy.Cooperative(c.spread), strategy.Cooperative(c.perTopic))
-				})
-			}
+	for _, shape := range []bench.Shape{
+		{Topics: 20, Partitions: 50, Members: 100, Skewed: true, Subscriptions: bench.Equal},
+		{Topics: 200, Partitions: 50, Members: 1_000, Skewed: true, Subscriptions: bench.Equal},
+		{Topics: 20, Partitions: 50, Members: 100, Skewed: true, Subscriptions: bench.Half},
+		{Topics: 200, Partitions: 50, Members: 1_000, Skewed: true, Subscriptions: bench.Half},
+		{Topics: 1, Partitions: 1_000, Members: 100, Subscriptions: bench.Equal},
+		{Topics: 1, Partitions: 10_000, Members: 1_000, Subscriptions: bench.Equal},
+	} {
+		for _, c := range []struct {
+			name             string
+			spread, perTopic strategy.Assignor
+		}{
+			{name: "sticky", spread: sticky.Assignor{Spread: byActive}, perTopic: sticky.Assignor{PerTopic: true}},
+			{name: "active", spread: mustNew(b, rules.Config{Spread: "partition.active"}), perTopic: perTopic},
+			{name: "rate", spread: mustNew(b, rules.Config{Spread: "partition.rate > 900"}), perTopic: perTopic},
+		} {
+			b.Run(fmt.Sprintf("%s/by=%s", shape, c.name), func(b *testing.B) {
+				compareJoins(b, shape, strategy.Cooperative(c.spread), strategy.Cooperative(c.perTopic))
+			})
 		}
 	}
 }

@@ -52,12 +52,6 @@ func (a Assignor) Explain(
 
 	// Spread, Locality, PerTopic and Host change the order of the objectives,
 	// which Derive does not know.
-	if a.Spread != nil {
-		decided := solverinput.ExplainSpread(&explanation)
-		if decided {
-			return explanation, nil
-		}
-	}
 	if a.Locality {
 		localized, err := a.localized(ctx, g, of)
 		if err != nil {
@@ -68,8 +62,8 @@ func (a Assignor) Explain(
 			return explanation, nil
 		}
 	}
-	if a.PerTopic {
-		decided := solverinput.ExplainPerTopic(&explanation)
+	if a.PerTopic || a.Spread != nil {
+		decided := solverinput.ExplainPerTopic(&explanation, a.Spread != nil)
 		if decided {
 			return explanation, nil
 		}

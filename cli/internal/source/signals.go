@@ -26,9 +26,9 @@ func (o *Options) addSignal(text string) error {
 }
 
 // applySignal gives the values of one --signal to the initial topics of the
-// cases. Like a live leader, it ignores the file's other topics, and reports a
-// topic without values. The simulation checks that the numbers are within a
-// leader's limits, which allow negative ones.
+// cases. Like a live leader, it ignores the file's other topics, and accepts
+// that the file leaves out some of the group's. The simulation checks that the
+// numbers are within a leader's limits, which allow negative ones.
 func (o *Options) applySignal(name string, cases []Case) ([]Case, error) {
 	return o.read(o.Signals[name], maxInput, func(file string, in *bufio.Reader) ([]Case, error) {
 		var values map[string][]float64
@@ -37,7 +37,12 @@ func (o *Options) applySignal(name string, cases []Case) ([]Case, error) {
 		}
 
 		for _, c := range cases {
+			isListed := func(topic strategy.Topic) bool { return values[topic.Name] != nil }
+			listsAny := slices.ContainsFunc(c.Scenario.Group.Topics, isListed)
 			for i, topic := range c.Scenario.Group.Topics {
+				if listsAny && !isListed(topic) {
+					continue
+				}
 				if n := len(values[topic.Name]); n != int(topic.Partitions) {
 					return nil, fmt.Errorf("%s: %d numbers for the %d partitions of topic %q; the file has %q", file,
 						n, topic.Partitions, topic.Name, slices.Sorted(maps.Keys(values))[:min(len(values), 5)])

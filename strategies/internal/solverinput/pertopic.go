@@ -7,45 +7,34 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// ExplainSpread is [ExplainPerTopic] for an assignor that spreads classes. The
-// explanation must have been derived with [strategy.Terms.Classes].
-func ExplainSpread(explanation *strategy.Explanation) bool {
-	holder := explanation.Holder()
-	switch {
-	case holder == nil:
-		return false
-	case holder.InClass > 0:
-		return explainEven(explanation, "class", func(c *strategy.Candidate) int { return c.InClass })
-	case explanation.Fate != strategy.FateKept:
-		return false // a partition of unknown class that needs an owner is placed by the totals
-	}
-
-	explanation.Decided = strategy.ObjectiveMovement
-	explanation.Why = fmt.Sprintf("%s keeps %s-%d, because the partition's class is not known.",
-		holder.Member, explanation.Topic, explanation.Partition)
-	holder.Says = explanation.Why
-	return true
-}
-
 // ExplainPerTopic corrects a derived explanation, which looks only at totals,
-// for an assignor that evens out each topic first. It reports whether the topic
-// decided the placement.
-func ExplainPerTopic(explanation *strategy.Explanation) bool {
-	return explainEven(explanation, "topic", func(c *strategy.Candidate) int { return c.InTopic })
-}
-
-// explainEven is ExplainPerTopic for any set of partitions that is spread
-// evenly. The noun names the set, and count gives a member's part of it.
-func explainEven(explanation *strategy.Explanation, noun string, count func(*strategy.Candidate) int) bool {
-	holder := explanation.Holder()
-	if holder == nil {
-		return false
+// for an assignor that evens out each topic first. With byClass, the assignor
+// evens out the classes of [strategy.Terms.Classes] instead. ExplainPerTopic
+// reports whether the topic or class decided the placement.
+func ExplainPerTopic(explanation *strategy.Explanation, byClass bool) bool {
+	noun, count := "topic", func(c *strategy.Candidate) int { return c.InTopic }
+	if byClass {
+		noun = "class"
+		count = func(c *strategy.Candidate) int { return c.InClass }
 	}
 
-	// Rule out each member that would make the set less even. Remember one of
+	// The holder counts the partition itself, unless its class is not known. Such
+	// a partition stays if it can, and is otherwise placed by the totals.
+	holder := explanation.Holder()
+	if holder == nil || count(holder) == 0 && explanation.Fate != strategy.FateKept {
+		return false
+	}
+	name := fmt.Sprintf("%s-%d", explanation.Topic, explanation.Partition)
+	if count(holder) == 0 {
+		explanation.Decided = strategy.ObjectiveMovement
+		explanation.Why = fmt.Sprintf("%s keeps %s, because the partition's class is not known.", holder.Member, name)
+		holder.Says = explanation.Why
+		return true
+	}
+
+	// Rule out each member that would make the topic or class less even. Remember one of
 	// them to quote: the previous owner, or else the first that the totals
 	// alone would not rule out.
-	name := fmt.Sprintf("%s-%d", explanation.Topic, explanation.Partition)
 	var outranked *strategy.Candidate
 	for m := range explanation.Members {
 		candidate := &explanation.Members[m]
@@ -66,9 +55,9 @@ func explainEven(explanation *strategy.Explanation, noun string, count func(*str
 		return false
 	}
 
-	// If another member is still as good as the holder, the set did not settle
-	// the choice. The derived reason then stands, unless the set ruled out the
-	// previous owner.
+	// If another member is still as good as the holder, the topic or class did
+	// not settle the choice. The derived reason then stands, unless the previous
+	// owner was ruled out.
 	isAsGood := func(c strategy.Candidate) bool { return c.Effect != "" && c.Effect != strategy.EffectWorse }
 	explained := explanation.Decided != strategy.ObjectiveUnknown && slices.ContainsFunc(explanation.Members, isAsGood)
 	if explained && outranked.Member != explanation.Before {

@@ -62,7 +62,7 @@ func TestExplainPerTopic(t *testing.T) {
 			})
 		}
 
-		decided := ExplainPerTopic(&e)
+		decided := ExplainPerTopic(&e, false)
 
 		if e.Decided != c.want {
 			t.Errorf("%s: Decided = %s, want %s", name, e.Decided, c.want)
@@ -81,7 +81,7 @@ func TestExplainPerTopicIgnoresMembersThatAreNoRivals(t *testing.T) {
 		e := strategy.Explanation{Owner: "a", Before: "a", Fate: strategy.FateKept, Decided: strategy.ObjectiveBalance}
 		e.Members = []strategy.Candidate{{Member: "a", Capacity: 1, InTopic: 2}, other}
 
-		if ExplainPerTopic(&e) {
+		if ExplainPerTopic(&e, false) {
 			t.Errorf("%s: ExplainPerTopic = true with Why %q, want false", name, e.Why)
 		}
 	}

@@ -25,6 +25,7 @@ func main() {
 		"GoldOnly-load":     strategy.Cooperative(load.Assignor{Within: assignors.GoldOnly}),
 		"GoldOnly-function": strategy.ChooseWithin("gold", assignors.GoldOnly, choose),
 		"Isolate":           assignors.Isolate,
+		"Active":            assignors.Active,
 		"Pinned":            assignors.Pinned,
 		"Ring":              assignors.Ring{},
 		"Tiers":             sticky.Assignor{Within: tiers},
