@@ -86,6 +86,7 @@ type solver struct {
 	members []member
 	left    int64 // the remaining budget
 	shared  int64 // the number of pools with several members
+	relays  bool  // a transfer may pass through other members
 }
 
 // A pool is a Pool with the solver's state for it.

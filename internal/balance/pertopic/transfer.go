@@ -188,14 +188,32 @@ func (s *solver) meanMarginal() float64 {
 // transfer passes extras from givers to takers along shortest paths, and
 // reports whether it found any path.
 func (s *solver) transfer(gives, takes func(*member) bool) (found bool) {
-	for k := range s.members {
-		giver := &s.members[k]
-		for giver.distance != unreached && gives(giver) {
-			gave := s.giveUp(giver, takes)
-			if !gave {
-				break
+	// A search without a taker would visit the whole graph in vain. No member
+	// becomes a taker meanwhile, so one pass over the members finds them all.
+	taker := 0
+	hasTaker := func() bool {
+		for taker < len(s.members) && (s.members[taker].distance == unreached || !takes(&s.members[taker])) {
+			taker++
+		}
+		return taker < len(s.members)
+	}
+
+	// Direct transfers come first. They usually suffice, whereas a search through
+	// relays can visit the whole graph before it tries the giver's next extra.
+	for _, relays := range []bool{false, true} {
+		s.relays = relays
+		for k := range s.members {
+			giver := &s.members[k]
+			for giver.distance != unreached && gives(giver) && hasTaker() {
+				gave := s.giveUp(giver, takes)
+				if !gave {
+					break
+				}
+				found = true
 			}
-			found = true
+			if !relays {
+				giver.arc = 0
+			}
 		}
 	}
 	return found
@@ -245,7 +263,7 @@ func (s *solver) receiver(pool *pool, takes func(*member) bool) (position int, f
 		}
 	}
 
-	for ; pool.arc < len(pool.tied); pool.arc++ {
+	for ; s.relays && pool.arc < len(pool.tied); pool.arc++ {
 		s.left--
 		relay := s.successor(pool, pool.arc)
 		if relay == nil {
