@@ -4,7 +4,9 @@ package realbrokers_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -26,8 +28,15 @@ func lateCommit(t *testing.T, c *realCluster) {
 	cfg := c.config(name, name)
 	cfg.TopicInterval = time.Hour
 	reached, recreated := make(chan struct{}), make(chan struct{})
+	var blocked atomic.Bool
 	a := start(t, "a", cfg, func(_ context.Context, m *consumer.Message) error {
+		// On a slow machine, the member notices the new topic before it stops. It
+		// must not commit records of that topic, which the next member would skip.
+		if blocked.Load() {
+			return errors.New("the new topic is for the next member")
+		}
 		if m.Offset == 10 {
+			blocked.Store(true)
 			close(reached)
 			<-recreated
 		}
