@@ -101,7 +101,8 @@ var features = []feature{
 	options("`tolerance`, `budget`, `host`", "sticky?cooperative&tolerance=1&budget=99999&host=host"),
 	options("`per_topic`", "sticky?cooperative&per_topic"),
 	{name: "`spread`", test: func(c *cell) string {
-		c.start("rules:" + c.write("policy.yaml", "name: p\neligible: partition.number < 3\nspread: partition.number < 2"))
+		const text = "name: p\neligible: partition.number < 3\nspread: partition.number < 2"
+		c.start("rules:" + c.write("policy.yaml", text))
 		return c.outcome("missing here", c.owns(byPolicy))
 	}},
 	options("`locality`, `locality_moves`, `racks`, `InputUser`",
