@@ -84,7 +84,7 @@ func TestLivePreviewCountsTheWrappersRebalances(t *testing.T) {
 				awaitOutput(t, "simulate"+live, fmt.Sprintf("now: balanced, with %d partitions", each))
 			}
 			join(6)
-			checkPreview(t, "simulate --join 1"+live, "members rebalance cooperatively")
+			checkPreview(t, "simulate --join 1"+live, "do not run a cooperative strategy eagerly")
 			join(3)
 
 			rounds := fmt.Sprintf(" --assert step.number==0||rounds==%d&&skew==0&&moved.total==2", test.want)

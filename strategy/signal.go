@@ -94,7 +94,8 @@ func SignalsOf(a Assignor) []string { return collectNames[SignalUser](a, SignalU
 //   - The leader starts no rebalance for signals while it has fewer
 //     measurements than it had for the last assignment.
 //   - If partitions are unassigned because a signal was missing, the leader
-//     triggers a rebalance as soon as it is measured, whatever HoldDown is.
+//     triggers a rebalance as soon as it is measured, whatever HoldDown is. It
+//     does the same if spread has put off moves for that reason.
 //   - A new leader starts without the delay of HoldDown.
 //   - Uptime compares the member's clock with the leader's, and is never
 //     negative. A static member that reports it causes a rebalance when it

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
+	"github.com/assignkit/assignkit/strategies/sticky"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -66,6 +67,23 @@ func TestOwnersKeepReadingWithoutTheSignalOfAConstraint(t *testing.T) {
 			claims, _ := r.assignmentOf([]*app{a, b})
 			return len(claims["a"]) == 1 && len(claims["b"]) == 1
 		})
+	})
+}
+
+func TestSpreadResumesAsSoonAsItsSignalReturns(t *testing.T) {
+	closed := sticky.ClassFunc(func(topic *strategy.Topic) []float64 { return topic.Signals["closed"] })
+	inBothWays(t, 3, func(r *rig) {
+		var up atomic.Bool
+		s := withClosed(with(strategy.WithSignals(sticky.Assignor{Spread: closed}, "closed")), &up)
+		s.Signals.HoldDown = -1 // which must not keep a member idle
+		a := r.start("a", s)
+		r.await(assignment{"a": {0, 1, 2}}, a)
+		b := r.start("b", s)
+		r.await(assignment{"a": {0, 1, 2}, "b": nil}, a, b)
+
+		up.Store(true)
+
+		r.await(assignment{"a": {0, 1}, "b": {2}}, a, b)
 	})
 }
 

@@ -44,7 +44,7 @@ func (k Kind) String() string {
 	case Number:
 		return "a number"
 	}
-	return "a number or text"
+	return "a number, text or a condition"
 }
 
 // A Function is a Go function that expressions may call.

@@ -73,6 +73,17 @@ func TestMissingInputsAreNamedOnce(t *testing.T) {
 	}
 }
 
+func TestLeaderWarnsOfClassesWhoseSignalIsNotDeclared(t *testing.T) {
+	active := sticky.ClassFunc(func(topic *strategy.Topic) []float64 { return topic.Signals[strategy.SignalActive] })
+	h, _ := host.NewAdapter(sticky.Assignor{Spread: active}, quiet)
+
+	got := h.Warning(assign(t, h))
+
+	if want := "until it is declared and measured"; !strings.Contains(got, want) {
+		t.Errorf("Warning() = %q, want one with %q", got, want)
+	}
+}
+
 func TestRetriesBackOffAndEnd(t *testing.T) {
 	tune.Bubble(t, func(t *testing.T) {
 		var calls atomic.Int32

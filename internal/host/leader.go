@@ -92,6 +92,9 @@ func (h *Host) Assign(ctx context.Context, req Request) (*Result, error) {
 		result.Missing = h.inputs.Missing(h.reads(), req.Group)
 		return nil
 	})
+	if result.AwaitsSignal() { // also if the assignor has not declared the signal
+		result.Missing = append(result.Missing, diagnose.SpreadInput)
+	}
 	h.Guard("looking for an assignor's constraints", func() error {
 		// The encoded assignments can then block the group's conversion to the
 		// consumer protocol, whose assignor would replace this one.

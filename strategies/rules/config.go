@@ -54,8 +54,8 @@ type Config struct {
 	Limit string
 	// Spread returns a boolean, a number or a string. Within a topic, partitions
 	// with equal values form a class. Each class is spread evenly before the
-	// totals are evened out. It can be combined with the same rules as Locality,
-	// but not with Locality, PerTopic or Host.
+	// totals are evened out. Spread can be combined only with Eligible, Capacity,
+	// AllowUnread and Budget.
 	Spread string
 	// AllowUnread returns true if the other rules may leave the partition without an
 	// owner. It changes no assignment, and only sets [strategy.Unassigned.Intended].

@@ -117,10 +117,15 @@ func TestSpreadExplainsMoveByClass(t *testing.T) {
 
 func TestSpreadKeepsTheContract(t *testing.T) {
 	active := sticky.ClassFunc(func(topic *strategy.Topic) []float64 { return topic.Signals[strategy.SignalActive] })
+	var notes strings.Builder
 
-	strategytest.Options{Patience: time.Minute, Notes: t.Output()}.Run(t, func() strategy.Assignor {
+	strategytest.Options{Patience: time.Minute, Notes: &notes}.Run(t, func() strategy.Assignor {
 		return strategy.Cooperative(strategy.WithSignals(sticky.Assignor{Spread: active}, strategy.SignalActive))
 	})
+
+	if notes.Len() > 0 {
+		t.Errorf("got the notes %q, want none", &notes)
+	}
 }
 
 func TestSpreadRefusesWhatItCannotDo(t *testing.T) {

@@ -116,9 +116,9 @@ func sortReasons(list []reason) {
 	})
 }
 
-// deepCopy copies the parts of an assignment that diff compares.
+// deepCopy copies the parts of an assignment that diff compares, and Stopped.
 func deepCopy(original *strategy.Assignment) strategy.Assignment {
-	copied := strategy.Assignment{Members: map[string][]strategy.TopicPartitions{}}
+	copied := strategy.Assignment{Members: map[string][]strategy.TopicPartitions{}, Stopped: original.Stopped}
 	for id, list := range original.Members {
 		own := make([]strategy.TopicPartitions, len(list))
 		for i := range list {

@@ -27,7 +27,9 @@ func checkHistory(c *checker) {
 		}
 		for _, s := range steps {
 			c.noteMissedBalance(s.stable, h.with)
-			c.noteIdleMember(s.stable, h.with)
+			if s.answer.Stopped == "" { // otherwise the assignor has said why it is not even
+				c.noteIdleMember(s.stable, h.with)
+			}
 		}
 	}
 	leader.noteForgottenTopics()

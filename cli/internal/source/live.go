@@ -64,7 +64,7 @@ func (o *Options) liveGroup(ctx context.Context) ([]Case, error) {
 	loaded := Case{Scenario: scenario, Origin: origin}
 	loaded.assume(o.joinerAssumption(&group))
 	if described.MayBeEager && !loaded.neverDrains() {
-		loaded.assume("members rebalance cooperatively, which their last joins do not show")
+		loaded.assume("members do not run a cooperative strategy eagerly (their last joins leave that open)")
 	}
 	return []Case{loaded}, nil
 }

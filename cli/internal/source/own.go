@@ -57,16 +57,30 @@ func (s *Case) OwnStrategy(ctx context.Context) (*OwnStrategy, error) {
 
 	for _, other := range s.candidateModels() {
 		fits := own.Inferred && own.rival == "" && other != spec && s.isKeptBy(ctx, other)
-		if fits && s.predict(ctx, other) != s.predict(ctx, spec) {
-			own.rival = ". " + other + " also fits, and predicts " + s.predict(ctx, other)
+		if fits {
+			own.rival = s.contrast(ctx, spec, other)
 		}
 	}
 	return own, strategy.Close(a)
 }
 
-// predict words a model's outcome. Without events, that is the outcome of a
-// join, because bench and --what-if make changes of their own.
-func (s *Case) predict(ctx context.Context, spec string) string {
+// contrast returns [OwnStrategy.rival] for another model, or "" if both predict
+// the same. It quotes no moves, because those depend on the order of member IDs.
+func (s *Case) contrast(ctx context.Context, spec, other string) string {
+	skew, moves := s.predict(ctx, spec)
+	otherSkew, otherMoves := s.predict(ctx, other)
+	switch {
+	case otherSkew != skew:
+		return ". " + other + " also fits, and predicts " + otherSkew
+	case otherMoves != moves:
+		return ". " + other + " also fits, and predicts other moves"
+	}
+	return ""
+}
+
+// predict returns a model's last skew, in words, and its moves. Without events,
+// those are for a join, because bench and --what-if make changes of their own.
+func (s *Case) predict(ctx context.Context, spec string) (skew string, moves int) {
 	scenario, change := s.Scenario, ""
 	scenario.Group = *judge.Unweighted(&scenario.Group)
 	if len(scenario.Events) == 0 {
@@ -75,14 +89,21 @@ func (s *Case) predict(ctx context.Context, spec string) string {
 	}
 	result, err := Run(ctx, &scenario, spec)
 	if err != nil {
-		return "a failure"
+		return "a failure", 0
 	}
 
-	moves := 0
-	for _, step := range result.Steps {
-		moves += step.Metrics.Voluntary + step.Metrics.Forced
+	total := judge.Sum(result.Steps)
+	last := &result.Steps[len(result.Steps)-1]
+	return fmt.Sprintf("skew %.4g%s", last.Metrics.Skew, change), total.Voluntary + total.Forced
+}
+
+// CooperativeHint completes advice to name a group's policy with --strategy.
+// Without it, the user would preview the policy's eager form.
+func CooperativeHint(protocol string) string {
+	if strings.HasPrefix(protocol, "cooperative-") {
+		return ", and add ?cooperative to a rules file"
 	}
-	return fmt.Sprintf("skew %.4g and about %d moves%s", result.Steps[len(result.Steps)-1].Metrics.Skew, moves, change)
+	return ""
 }
 
 // orderMayMatter reports whether Sarama's two orders of partitions may differ at

@@ -19,7 +19,7 @@ const signalExample = `{"orders": [9, 1, 1, 1]}`
 func (o *Options) addSignal(text string) error {
 	name, file, _ := strings.Cut(text, "=")
 	if name == "" || file == "" || name == strategy.SignalUptime || o.Signals[name] != "" {
-		return fmt.Errorf("%q must be NAME=FILE, with a name that is neither repeated nor uptime", text)
+		return fmt.Errorf("%q must be NAME=FILE, as in size=sizes.json; give each name once, and not uptime", text)
 	}
 	o.Signals[name] = file
 	return nil
@@ -33,7 +33,7 @@ func (o *Options) applySignal(name string, cases []Case) ([]Case, error) {
 	return o.read(o.Signals[name], maxInput, func(file string, in *bufio.Reader) ([]Case, error) {
 		var values map[string][]float64
 		if err := json.UnmarshalRead(in, &values); err != nil {
-			return nil, fmt.Errorf("%s is not JSON such as %s: %w", file, signalExample, jsonread.Unquoted(err))
+			return nil, fmt.Errorf("%s is not JSON with numbers, such as %s: %w", file, signalExample, jsonread.Unquoted(err))
 		}
 
 		for _, c := range cases {
@@ -44,8 +44,8 @@ func (o *Options) applySignal(name string, cases []Case) ([]Case, error) {
 					continue
 				}
 				if n := len(values[topic.Name]); n != int(topic.Partitions) {
-					return nil, fmt.Errorf("%s: %d numbers for the %d partitions of topic %q; the file has %q", file,
-						n, topic.Partitions, topic.Name, slices.Sorted(maps.Keys(values))[:min(len(values), 5)])
+					return nil, fmt.Errorf("%s: %d numbers for the %d partitions of topic %q; the file's topics are %q",
+						file, n, topic.Partitions, topic.Name, slices.Sorted(maps.Keys(values))[:min(len(values), 5)])
 				}
 
 				signals := maps.Collect(maps.All(topic.Signals)) // other topics may share the old map

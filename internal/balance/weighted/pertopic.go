@@ -1,7 +1,6 @@
 package weighted
 
 import (
-	"cmp"
 	"context"
 	"math"
 	"slices"
@@ -79,7 +78,7 @@ func solveUnknownSpread(ctx context.Context, problem *Problem, options Options) 
 		return Result{}, err
 	}
 	result := problem.evenResult(even, nil)
-	result.Stopped = cmp.Or(result.Stopped, StoppedUnknownClass)
+	result.Stopped = StoppedUnknownClass
 	return result, nil
 }
 

@@ -81,6 +81,8 @@ func (v Verdict) WhyUnknown() string {
 		return "what it balances is not known"
 	case strategy.BalancesLoad:
 		return "it follows measured load"
+	case strategy.BalancesClasses:
+		return "the optimum for its classes is not known, as when a topic lacks their signal"
 	}
 	return "its own optimum is not known"
 }

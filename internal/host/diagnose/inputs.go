@@ -18,6 +18,9 @@ import (
 // MissingMessage is the log message for the result of [Inputs.Missing].
 const MissingMessage = "the assignor reads inputs that are missing here"
 
+// SpreadInput is the missing input of an assignor that could not tell its classes.
+const SpreadInput = "a signal for spread (partitions stay with their owners until it is declared and measured)"
+
 const (
 	signalPrefix = "signal "
 	labelPrefix  = strategy.InputLabels + "."

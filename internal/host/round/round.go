@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/assignkit/assignkit/internal/balance/weighted"
 	"github.com/assignkit/assignkit/internal/group/handover"
 	"github.com/assignkit/assignkit/internal/group/protocol"
 	"github.com/assignkit/assignkit/internal/group/succession"
@@ -315,6 +316,10 @@ func (d *Decision) withheld() (n int) {
 
 // Unread returns how many partitions get no owner, not even in a later round.
 func (d *Decision) Unread() int { return len(d.Assignment.Unassigned) - d.withheld() }
+
+// AwaitsSignal reports whether the assignor has put off moves because it lacks
+// a signal for spread. New members may be idle meanwhile.
+func (d *Decision) AwaitsSignal() bool { return d.Assignment.Stopped == weighted.StoppedUnknownClass }
 
 // withoutExpectations returns a copy of g in which no member expects a
 // partition.

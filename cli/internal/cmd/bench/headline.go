@@ -32,9 +32,12 @@ func (t *tables) headline(praised string) string {
 		return len(balanced) > 0 && s.moves <= balanced[0].moves && s.isEvener(balanced[0])
 	})
 
+	// A strategy without a rival gets the usual verdict on its balance.
+	ignoresPolicy := func(s standing) bool { return t.ignoredPolicies(s.strategy) != "" }
+
 	var sentences []string
 	switch {
-	case len(t.fails) > 0 && len(candidates) > 0:
+	case len(t.fails) > 0 && (len(candidates) > 1 || slices.ContainsFunc(candidates, ignoresPolicy)):
 		sentences = append(sentences, t.byMoves(candidates))
 	case len(better) > 0:
 		sentences = append(sentences, t.upset(better[0], balanced[0]))

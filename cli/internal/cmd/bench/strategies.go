@@ -69,7 +69,8 @@ func (g *ownGroup) accuracyNote() string {
 		return "The input does not name the group's strategy, so it is not among those compared. " + addState
 	case m == nil:
 		return fmt.Sprintf("There is no model of the group's strategy, %s, so it is not compared. "+
-			"If it is a rules file or a plugin, name that with --strategy.", protocol)
+			"If it is a rules file or a plugin, name that with --strategy%s.",
+			protocol, source.CooperativeHint(protocol))
 	}
 	return g.Accuracy(m, "comparison")
 }

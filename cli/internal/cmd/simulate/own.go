@@ -128,7 +128,8 @@ func accuracyNote(own *candidate, s *source.Case) string {
 		return "The input does not name the group's strategy, so this preview with sticky is approximate. " + name
 	case own == nil:
 		return fmt.Sprintf("There is no model of the group's strategy, %s, so this preview with sticky is "+
-			"approximate. If it is a rules file or a plugin, name that with --strategy.", protocol)
+			"approximate. If it is a rules file or a plugin, name that with --strategy%s.",
+			protocol, source.CooperativeHint(protocol))
 	}
 
 	text := s.Accuracy(own.own, "preview")
@@ -185,9 +186,12 @@ func (r *runner) recommend(ctx context.Context, out *outcomes) (err error) {
 		if r.advice == nil || result.Strategy != specs.Default {
 			r.note(advice.Unmodelled(r.group, result.Strategy, result))
 		}
-		if report.HasSurplus(report.LastStep(result)) && !r.group.HasSurplus() {
-			out.remark(output.Capitalise(description.Surplus) + ".")
-		}
+	}
+
+	// If one strategy leaves more members idle than another, a switch helps too.
+	couldDoBetter := func(result *simulation.Result) bool { return !report.HasSurplus(report.LastStep(result)) }
+	if len(out.results) > 0 && !slices.ContainsFunc(out.results, couldDoBetter) && !r.group.HasSurplus() {
+		out.remark(output.Capitalise(description.Surplus) + ".")
 	}
 
 	for _, c := range r.strategies {
