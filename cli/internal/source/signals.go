@@ -33,7 +33,8 @@ func (o *Options) applySignal(name string, cases []Case) ([]Case, error) {
 	return o.read(o.Signals[name], maxInput, func(file string, in *bufio.Reader) ([]Case, error) {
 		var values map[string][]float64
 		if err := json.UnmarshalRead(in, &values); err != nil {
-			return nil, fmt.Errorf("%s is not JSON with numbers, such as %s: %w", file, signalExample, jsonread.Unquoted(err))
+			return nil, fmt.Errorf("%s is not JSON with numbers, such as %s: %w",
+				file, signalExample, jsonread.Unquoted(err))
 		}
 
 		for _, c := range cases {
