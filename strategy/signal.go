@@ -127,8 +127,9 @@ type Signals struct {
 	// dry runs must propose moves for all that time, and it halves only after
 	// two minutes without such a dry run. If HoldDown is negative, neither
 	// signals nor a change of rules or a plugin trigger a rebalance, but other
-	// rebalances still use them. The default is 5 min, or 3 s if an assignor uses
-	// load signals.
+	// rebalances still use them. The return of a missing signal can trigger one
+	// all the same; see the rules above. The default is 5 min, or 3 s if an
+	// assignor uses load signals.
 	HoldDown time.Duration
 }
 

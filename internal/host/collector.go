@@ -92,6 +92,11 @@ type Collector struct {
 	asked       bool // a dry run has asked for the rebalance that is under way
 	arrived     bool // late values have come, and no dry run has judged them
 	corrections int  // how many more rebalances late values may start
+
+	// mayResume says that the assignment has put off moves for lack of a signal,
+	// whose return may start a rebalance at once. It is false after a rebalance
+	// that signals started, or values that expire in each would start the next.
+	mayResume bool
 }
 
 // NewCollector returns a collector, which measures from a host's
@@ -155,6 +160,9 @@ func (c *Collector) Joining() {
 func (c *Collector) Assigned(p *Result) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	if c.lastRound == nil { // this is a rebalance's first round
+		c.mayResume = !c.asked
+	}
 	c.stable, c.lastRound = nil, nil
 	c.assignedAt = time.Now() // for SettledTopics
 	c.trigger.Reassigned()    // earlier dry runs no longer count toward a rebalance
@@ -168,6 +176,7 @@ func (c *Collector) Assigned(p *Result) {
 		c.lastRound = p.snapshot
 	default:
 		c.stable = p
+		c.mayResume = c.mayResume && p.AwaitsSignal()
 		// Dry runs follow measurements, and that of the late values has ended.
 		if c.arrived && c.measuring == nil {
 			c.wakeLocked()

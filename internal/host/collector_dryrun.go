@@ -39,7 +39,7 @@ func (c *Collector) dryRun(
 	c.mu.Lock()
 	stable, late := c.stable, c.arrived
 	// A rebalance has begun since the measurement, or signals may start none.
-	if stable == nil || c.opts.Signals.HoldDown < 0 && !late && stable.Unread() == 0 && !stable.AwaitsSignal() {
+	if stable == nil || c.opts.Signals.HoldDown < 0 && !late && stable.Unread() == 0 && !c.mayResume {
 		c.mu.Unlock()
 		return
 	}
@@ -82,12 +82,13 @@ func (c *Collector) dryRun(
 		due = dryRun.Moves
 		c.arrived = false
 		c.corrections--
-	case signals.Worse(stable.missing, missing) &&
-		(decision.Unread() < stable.Unread() || stable.AwaitsSignal() && dryRun.Moves):
-		// Partitions have no owner, or members no share, because these values were
-		// missing. That must not go on for a hold-down, which may last for hours, or
-		// for ever.
+	case signals.Worse(stable.missing, missing) && decision.Unread() < stable.Unread():
+		// Partitions have no owner because these values were missing. They must
+		// not stay unread for a hold-down, which may last for hours, or for ever.
 		due = true
+	case signals.Worse(stable.missing, missing) && c.mayResume: // nor must new members stay idle that long
+		due = dryRun.Moves
+		c.mayResume = false
 	case c.trigger.RecordDryRun(c.now(), dryRun):
 		due = true
 		c.corrections = 0 // a correction would break the hold-down

@@ -96,11 +96,13 @@
 //
 // # Missing signals in spread
 //
-// The rule spread never guesses a signal either, not even partition.active or
+// The rule spread assumes no value either, not even for partition.active or
 // partition.rate. If it reads a missing one without a default or a test for nil,
 // the partition's class is not known. Such a partition moves only if its owner
 // leaves, drains or may no longer own it. The other partitions are spread as
-// usual, and [strategy.Assignment.Stopped] names the cause.
+// usual, and [strategy.Assignment.Stopped] names the cause. If only some brokers
+// fail to respond, the leader gives their partitions the topic's average lag and
+// rate; see [strategy.Signals]. The rule then takes that average as measured.
 //
 // # Options
 //

@@ -13,7 +13,9 @@
 // An orchestrator stops old members for new ones that are ready. So the first
 // member of a revision does not wait: it is on trial, with its ordinary share.
 // Until a member has proven the revision, those that wait are not ready. If the
-// trial fails, the revision's members are shown as draining for a while.
+// trial fails, the revision's members are shown as draining for a while. If the
+// assignor moves nothing for lack of a signal, a member on trial is shown as
+// expecting its share.
 //
 // The leader keeps no state and needs no clock. Members report how much longer
 // they may wait, and rejoin when that time is over.
@@ -93,6 +95,7 @@ const attempts = 3
 
 // Run computes the round's assignment. It returns only errors of r.Assign.
 func (r Planner) Run() (Plan, error) {
+	r.Assign = r.assignWithShares // the method keeps its own copy of r, and so the original function
 	d := r.deploy()
 	if d == nil {
 		return r.withoutRevisions()

@@ -166,8 +166,17 @@ func drawRound(t *testing.T, seed uint64) *round {
 // Every round is valid, keeps the constraints, and leaves no more partitions
 // unread than the assignor alone. The rounds come to an end.
 func TestSeededRounds(t *testing.T) {
-	for seed := range uint64(5000) {
-		r := drawRound(t, seed)
+	for seed := range uint64(10_000) {
+		r := drawRound(t, seed/2)
+		if seed%2 == 1 {
+			r.within = strategy.Constraints{Eligible: r.within.Eligible}
+			r.spreadWithoutSignal(t)
+			for id, rollout := range r.Rollouts {
+				rollout.Age = time.Duration(rollout.Revision[0])
+				r.Rollouts[id] = rollout
+			}
+		}
+
 		for rounds := 1; ; rounds++ {
 			a, err := r.runChecked()
 			if err != nil || rounds > 6 {

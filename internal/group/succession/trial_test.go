@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/assignkit/assignkit/internal/group/protocol"
+	"github.com/assignkit/assignkit/strategies/sticky"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -22,6 +23,41 @@ func (r *round) report(id string, change func(*protocol.Rollout)) {
 
 func (r *round) setHealth(id string, health protocol.Health) {
 	r.report(id, func(rollout *protocol.Rollout) { rollout.Health = health })
+}
+
+// spreadWithoutSignal makes the round's assignor leave partitions with their owners.
+func (r *round) spreadWithoutSignal(t *testing.T) {
+	unknown := sticky.ClassFunc(func(*strategy.Topic) []float64 { return nil })
+	within := strategy.ConstraintsFunc(func(*strategy.Table) strategy.Constraints { return r.within })
+	r.Assign = func(g *strategy.Group) (strategy.Assignment, error) {
+		return strategy.Cooperative(sticky.Assignor{Within: within, Spread: unknown}).Assign(t.Context(), g)
+	}
+}
+
+// Members 0 and 1 are old. Member 2 is the first of its revision.
+func TestTrialGetsWorkWithoutASignalForSpread(t *testing.T) {
+	for name, c := range map[string]struct {
+		eligible func(member, partition int) bool
+		patience time.Duration
+		want     string
+	}{
+		"the first trial":   {patience: 1, want: "002112"},
+		"a later trial":     {want: "002112"},
+		"only the eligible": {eligible: func(m, i int) bool { return m != 2 || i != 2 }, want: "000211"},
+	} {
+		r := newRound(t, 6)
+		r.spreadWithoutSignal(t)
+		r.within.Eligible = c.eligible
+		r.addRunning("a", time.Hour, protocol.HealthGood, 0, 1, 2)
+		r.addRunning("a", time.Hour, protocol.HealthGood, 3, 4, 5)
+		r.report(r.add("b", c.patience).ID, func(rollout *protocol.Rollout) { rollout.Proven = false })
+
+		a, err := r.runChecked()
+
+		if got := r.destinations(a); err != nil || got != c.want || !a.Withholds() {
+			t.Errorf("%s: got %s (%v), want %s after a round of withholding", name, got, err, c.want)
+		}
+	}
 }
 
 // Members 0 and 1 are old. Member 2 is new, and fails.

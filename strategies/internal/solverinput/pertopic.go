@@ -32,8 +32,8 @@ func ExplainPerTopic(explanation *strategy.Explanation, byClass bool) bool {
 		return true
 	}
 
-	// Rule out each member that would make the topic or class less even. Remember one of
-	// them to quote: the previous owner, or else the first that the totals
+	// Rule out each member that would make the topic or class less even. Remember
+	// one of them to quote: the previous owner, or else the first that the totals
 	// alone would not rule out.
 	var outranked *strategy.Candidate
 	for m := range explanation.Members {

@@ -65,6 +65,7 @@ var (
 			TestRejoinInARebalanceForSignalsGetsNewValues,
 			TestRejoinWarnsOfAFailedSourceAndAppliesItsNextValues,
 			TestRestrictionAppliesOnceItsMemberJoins,
+			TestReturningSignalRestartsSpreadOnlyOnce,
 			TestRewritingAFileDoesNotDelayIt,
 			TestRollBackCancelsAnnouncedMoves,
 			TestRollBackEndsHeadStarts,
