@@ -118,7 +118,7 @@ func newTopics(random *rand.Rand, d dimensions) []strategy.Topic {
 		busy := float64(int(100*random.ExpFloat64())) / 100
 		for name, value := range map[string]float64{
 			strategy.SignalLag: float64(int(1000 * busy)), strategy.SignalActive: float64(min(1, int(busy))),
-			strategy.SignalLoadWork: busy * 3 / 4, strategy.SignalLoadBacklog: 0,
+			strategy.SignalLoadWork: busy * 3 / 4, strategy.SignalLoadBacklog: 0, strategy.SignalRate: 500 * busy,
 		} {
 			t.Signals[name] = append(t.Signals[name], value)
 		}
