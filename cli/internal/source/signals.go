@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/assignkit/assignkit/cli/internal/cmdutil"
 	"github.com/assignkit/assignkit/internal/format/jsonread"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -15,11 +16,11 @@ import (
 // signalExample shows the format of the file that --signal names.
 const signalExample = `{"orders": [9, 1, 1, 1]}`
 
-// addSignal parses a value of --signal. A leader refuses the name uptime too.
+// addSignal notes a value of --signal.
 func (o *Options) addSignal(text string) error {
 	name, file, _ := strings.Cut(text, "=")
-	if name == "" || file == "" || name == strategy.SignalUptime || o.Signals[name] != "" {
-		return fmt.Errorf("%q must be NAME=FILE, as in size=sizes.json; give each name once, and not uptime", text)
+	if _, repeated := o.Signals[name]; repeated {
+		return fmt.Errorf("the signal %q is given twice", name)
 	}
 	o.Signals[name] = file
 	return nil
@@ -30,6 +31,13 @@ func (o *Options) addSignal(text string) error {
 // that the file leaves out some of the group's. The simulation checks that the
 // numbers are within a leader's limits, which allow negative ones.
 func (o *Options) applySignal(name string, cases []Case) ([]Case, error) {
+	switch {
+	case name == "" || o.Signals[name] == "":
+		return nil, cmdutil.Usage("--signal needs NAME=FILE, as in size=sizes.json")
+	case name == strategy.SignalUptime:
+		return nil, cmdutil.Usage("--signal cannot give uptimes, which members report; use --members a,uptime=10m")
+	}
+
 	return o.read(o.Signals[name], maxInput, func(file string, in *bufio.Reader) ([]Case, error) {
 		var values map[string][]float64
 		if err := json.UnmarshalRead(in, &values); err != nil {

@@ -32,6 +32,8 @@ func pathKind(f *pflag.Flag) string {
 	switch {
 	case placeholder == "FILE":
 		return "a file"
+	case placeholder == "NAME=FILE":
+		return "a name and a file"
 	case placeholder == "DIR":
 		return "a directory"
 	case f.Name == "workload":
