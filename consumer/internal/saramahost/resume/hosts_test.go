@@ -296,6 +296,13 @@ func TestStartUndoesNoTransaction(t *testing.T) {
 
 				for _, partition := range test.order {
 					p.send(partition)
+
+					// After a mark, saramagroup stores the other start in the background.
+					// Kafka has no conditional commit, so a transaction must not race it.
+					if p.host == "saramagroup" && test.autoCommit {
+						hasOffset := func() bool { return p.commits()[1] >= 0 }
+						embeddedtest.Eventually(p.T, "partition 1 has an offset", hasOffset)
+					}
 				}
 				stop()
 
