@@ -94,7 +94,7 @@ func (r *relay) Messages() <-chan *sarama.ConsumerMessage {
 // It reports false if ctx ends first. It looks less often the longer it waits,
 // because hundreds of slow claims would otherwise keep a processor busy.
 func (r *relay) pass(m *sarama.ConsumerMessage) bool {
-	for tick := relayTick; r.ctx.Err() == nil; tick = min(tick*3/2, 10*relayTick) {
+	for tick := relayTick; r.ctx.Err() == nil; {
 		waiting := len(r.messages)
 		if waiting < r.limit {
 			r.messages <- m
@@ -116,8 +116,10 @@ func (r *relay) pass(m *sarama.ConsumerMessage) bool {
 		// A handler that has taken nothing may be slow, or busy with a batch.
 		// Stop sending blindly, so that its next take shows which.
 		r.limit = min(r.limit, cap(r.messages)-1)
+		tick = min(tick*3/2, 10*relayTick)
 		if taken := waiting - len(r.messages); taken > 0 {
 			r.limit = min(max(2*taken, r.limit/2), cap(r.messages))
+			tick = relayTick // in a longer one, several single takes would pass for a batch
 		}
 	}
 	return false

@@ -78,34 +78,50 @@ func relayBacklog(ctx context.Context) sarama.ConsumerGroupClaim {
 	return saramawrap.StartRelay(ctx, b)
 }
 
-// The handler is fast for a while, and slow for the last 300 records before the
-// session's end.
+// recordsAfterTheEnd runs a handler that is fast for some records, and slow for
+// the last 300 before the session's end. It counts those that it gets afterwards.
+func recordsAfterTheEnd(t *testing.T, fast int64, pace time.Duration) (late int64) {
+	tune.Bubble(t, func(t *testing.T) {
+		ctx, end := context.WithCancel(t.Context())
+		defer end()
+
+		next, last := int64(0), fast+300
+		for m := range relayBacklog(ctx).Messages() {
+			if m.Offset != next {
+				t.Fatalf("got offset %d, want %d", m.Offset, next)
+			}
+			next++
+			if next > fast {
+				time.Sleep(pace)
+			}
+			if next == last {
+				end()
+			}
+		}
+		late = next - last
+	})
+	return late
+}
+
 func TestRelayLeavesASlowHandlerLittleWork(t *testing.T) {
 	for seed := range uint64(tune.Cases(320)) {
-		tune.Bubble(t, func(t *testing.T) {
-			random := rand.New(rand.NewPCG(seed, 0))
-			fast, pace := random.Int64N(2)*random.Int64N(2000), time.Duration(20+random.IntN(2000))*time.Millisecond
-			ctx, end := context.WithCancel(t.Context())
-			defer end()
+		random := rand.New(rand.NewPCG(seed, 0))
+		fast, pace := random.Int64N(2)*random.Int64N(2000), time.Duration(20+random.IntN(2000))*time.Millisecond
 
-			next, last := int64(0), fast+300
-			for m := range relayBacklog(ctx).Messages() {
-				if m.Offset != next {
-					t.Fatalf("seed %d: got offset %d, want %d", seed, m.Offset, next)
-				}
-				next++
-				if next > fast {
-					time.Sleep(pace)
-				}
-				if next == last {
-					end()
-				}
-			}
+		if got := recordsAfterTheEnd(t, fast, pace); got > 2 {
+			t.Errorf("seed %d: %d records came after the end, want at most 2", seed, got)
+		}
+	}
+}
 
-			if got := next - last; got > 2 {
-				t.Errorf("seed %d: %d records came after the end, want at most 2", seed, got)
+// Such a handler takes several records within the relay's longest tick.
+func TestRelayDoesNotTakeABriskHandlerForABatchingOne(t *testing.T) {
+	for _, fast := range []int64{69, 129, 700} {
+		for pace := 20 * time.Millisecond; pace < 30*time.Millisecond; pace += 333 * time.Microsecond {
+			if got := recordsAfterTheEnd(t, fast, pace); got > 2 {
+				t.Errorf("fast for %d, then %v each: %d records came after the end, want at most 2", fast, pace, got)
 			}
-		})
+		}
 	}
 }
 
