@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/assignkit/assignkit/internal/group/protocol"
 	"github.com/assignkit/assignkit/internal/host/diagnose"
 )
 
@@ -77,35 +76,6 @@ func (a *Adapter) StandDown() {
 	if c := a.opts.Collector; c != nil {
 		c.Assigned(nil)
 	}
-}
-
-// Encode returns each member's assignment for the SyncGroup request. If the
-// assignor's user data for a member is too large, it is logged and left out, so
-// that the partitions are still assigned.
-func (a *Adapter) Encode(r *Result) ([]protocol.MemberAssignment, error) {
-	sent := r.Assignment
-	sent.UserData = make(map[string][]byte, len(sent.UserData))
-	for id, data := range r.Assignment.UserData {
-		_, err := (&protocol.UserData{Assignor: data}).AppendBinary(nil)
-		a.Skipped("assignor", err)
-		if err == nil {
-			sent.UserData[id] = data
-		}
-	}
-
-	// There are no hints, as an adapter neither announces nor postpones moves.
-	return r.request.Join.EncodeAssignments(r.Group.Generation, &sent, nil)
-}
-
-// EncodeUserData returns the user data of [Adapter.Encode] by member id, for a
-// client that encodes the partitions itself.
-func (a *Adapter) EncodeUserData(r *Result) (map[string][]byte, error) {
-	encoded, err := a.Encode(r)
-	data := make(map[string][]byte, len(encoded))
-	for _, m := range encoded {
-		data[m.ID] = m.UserData
-	}
-	return data, err
 }
 
 // log logs a result and its warnings. It omits assignor failures, which the
