@@ -21,6 +21,7 @@ import (
 	"github.com/assignkit/assignkit/consumer/internal/topics"
 	"github.com/assignkit/assignkit/internal/group/handover"
 	"github.com/assignkit/assignkit/internal/group/membership"
+	"github.com/assignkit/assignkit/internal/group/rejoin"
 	"github.com/assignkit/assignkit/internal/group/workload"
 	"github.com/assignkit/assignkit/internal/host"
 	"github.com/assignkit/assignkit/internal/host/describe"
@@ -150,7 +151,7 @@ func (m *member) wirePlanner() {
 		Sarama: m.conf, Topics: m.topics, Starts: m.starts, Client: m.client, Log: m.log,
 		Call: enterCode, SpecOf: specOf, RebalanceTimeout: m.cfg.RebalanceTimeout,
 		RebalanceIn: func(generation int32) host.Rebalance {
-			return func(cause membership.Cause, reason string) { m.loop.RejoinIfStable(generation, cause, reason) }
+			return func(cause rejoin.Cause, reason string) { m.loop.RejoinIfStable(generation, cause, reason) }
 		},
 		Events: leader.Events{
 			AssignorFailed: func(f strategy.Failure) { m.notify(AssignorFailed{Failure: f}) },

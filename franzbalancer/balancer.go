@@ -34,8 +34,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/assignkit/assignkit/internal/group/membership"
 	"github.com/assignkit/assignkit/internal/group/protocol"
+	"github.com/assignkit/assignkit/internal/group/rejoin"
 	"github.com/assignkit/assignkit/internal/host"
 	"github.com/assignkit/assignkit/internal/host/signals"
 	"github.com/assignkit/assignkit/internal/partitionlist"
@@ -165,7 +165,7 @@ func (b *balancer) ParseSyncAssignment(data []byte) (map[string][]int32, error) 
 // OnNewClient implements [kgo.HookNewClient].
 func (b *balancer) OnNewClient(cl *kgo.Client) {
 	c := &host.Client{Context: cl.Context(), Member: cl.GroupMetadata}
-	c.Rebalance = func(membership.Cause, string) { cl.ForceRebalance() }
+	c.Rebalance = func(rejoin.Cause, string) { cl.ForceRebalance() }
 	c.Connect = func() (host.Cluster, error) { return cluster{client: cl, group: c.Group}, nil }
 	c.Group, _ = cl.OptValue(kgo.ConsumerGroup).(string)
 	c.Rack, _ = cl.OptValue(kgo.Rack).(string)

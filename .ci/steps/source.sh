@@ -52,9 +52,9 @@ imports() {
 	foreign=$(go list -deps -f '{{if not .Standard}}{{.ImportPath}}{{end}}' ./strategies/standard | grep -vE '^(github.com/assignkit/assignkit|vendor|github.com/expr-lang/expr|go.yaml.in/yaml/v4|golang.org/x/text)(/|$)' || true)
 	[ -z "$foreign" ] || { echo "imported: $foreign" >&2; return 1; }
 
-	# The wrapper links Prometheus only for its metrics, and never the consumer.
+	# The wrapper links Prometheus only for its metrics, and never the consumer or its state machines.
 	foreign=$(go list -deps ./consumer/saramawrap ./franzbalancer | grep prometheus || true)
-	foreign+=$(go list -deps ./consumer/saramawrap/... ./plugin/metrics ./franzbalancer | grep 'assignkit/consumer$' || true)
+	foreign+=$(go list -deps ./consumer/saramawrap/... ./plugin/metrics ./franzbalancer | grep -E 'assignkit/(consumer|internal/group/membership)$' || true)
 	[ -z "$foreign" ] || { echo "imported: $foreign" >&2; return 1; }
 }
 

@@ -8,7 +8,7 @@ import (
 
 	"github.com/assignkit/assignkit/consumer"
 	"github.com/assignkit/assignkit/consumer/internal/groupmetrics"
-	"github.com/assignkit/assignkit/internal/group/membership"
+	"github.com/assignkit/assignkit/internal/group/rejoin"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -45,7 +45,7 @@ type events struct {
 func newEvents(labels groupmetrics.Labels) events {
 	counter, counterVec := labels.Counter, labels.CounterVec
 	return events{
-		group: groupmetrics.New(labels, membership.Causes),
+		group: groupmetrics.New(labels, rejoin.Causes),
 
 		callbackBlocked: counterVec("callback_blocked_total",
 			"Reports of a callback blocking the group for at least half of the rebalance timeout.", "callback",

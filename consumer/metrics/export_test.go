@@ -6,11 +6,11 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/assignkit/assignkit/consumer"
-	"github.com/assignkit/assignkit/internal/group/membership"
+	"github.com/assignkit/assignkit/internal/group/rejoin"
 )
 
 // Reasons lists the values of the "reason" label.
-var Reasons = membership.Causes
+var Reasons = rejoin.Causes
 
 // At is a collector with fixed statistics and a fixed time.
 type At struct {

@@ -11,8 +11,8 @@ import (
 	"github.com/IBM/sarama"
 
 	"github.com/assignkit/assignkit/consumer/internal/saramahost/balance"
-	"github.com/assignkit/assignkit/internal/group/membership"
 	"github.com/assignkit/assignkit/internal/group/protocol"
+	"github.com/assignkit/assignkit/internal/group/rejoin"
 	"github.com/assignkit/assignkit/internal/host"
 )
 
@@ -68,7 +68,7 @@ func topicsKey(topics []string) string {
 // rebalance.
 func (s *sharedStrategy) SubscriptionUserData(topics []string) ([]byte, error) {
 	s.attachment.usage.joined.reach()
-	s.attachment.offered.meter.begin(membership.GroupRebalances)
+	s.attachment.offered.meter.begin(rejoin.GroupRebalances)
 	roster := &s.attachment.roster
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -12,7 +12,7 @@ import (
 
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer/internal/saramahost/record"
-	"github.com/assignkit/assignkit/internal/group/membership"
+	"github.com/assignkit/assignkit/internal/group/rejoin"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -25,15 +25,15 @@ type meter struct {
 	// cause and began describe the rebalance that is under way, and end resets
 	// them. Several calls may report one rebalance, and the first one counts.
 	mu         sync.Mutex
-	cause      membership.Cause // why it began
-	began      time.Time        // zero until it has begun
-	generation int32            // of the last rebalance; 0 before the first
-	checks     int              // counts the calls of checkReplaced, to spot outdated responses
-	replaced   bool             // the broker assigns the group, and ignores the assignor
+	cause      rejoin.Cause // why it began
+	began      time.Time    // zero until it has begun
+	generation int32        // of the last rebalance; 0 before the first
+	checks     int          // counts the calls of checkReplaced, to spot outdated responses
+	replaced   bool         // the broker assigns the group, and ignores the assignor
 }
 
 // request notes a request for a rebalance, which may begin much later.
-func (m *meter) request(cause membership.Cause, reason string) {
+func (m *meter) request(cause rejoin.Cause, reason string) {
 	m.log.Info("asking for a rebalance", "reason", reason)
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -41,7 +41,7 @@ func (m *meter) request(cause membership.Cause, reason string) {
 }
 
 // begin notes that a rebalance has begun, unless that is known already.
-func (m *meter) begin(cause membership.Cause) {
+func (m *meter) begin(cause rejoin.Cause) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.cause = cmp.Or(m.cause, cause)
@@ -49,11 +49,11 @@ func (m *meter) begin(cause membership.Cause) {
 }
 
 // sessionCauses has the ends of a session with which a rebalance begins.
-var sessionCauses = map[error]membership.Cause{
-	sarama.ErrRebalanceInProgress:          membership.GroupRebalances,
-	sarama.ErrUnknownMemberId:              membership.UnknownMember,
-	sarama.ErrIllegalGeneration:            membership.OtherGeneration,
-	sarama.ErrSessionPartitionCountChanged: membership.TopicsChanged,
+var sessionCauses = map[error]rejoin.Cause{
+	sarama.ErrRebalanceInProgress:          rejoin.GroupRebalances,
+	sarama.ErrUnknownMemberId:              rejoin.UnknownMember,
+	sarama.ErrIllegalGeneration:            rejoin.OtherGeneration,
+	sarama.ErrSessionPartitionCountChanged: rejoin.TopicsChanged,
 }
 
 // watch begins a rebalance when a session's context ends for one.
@@ -74,12 +74,12 @@ func (m *meter) end(generation int32) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.generation == 0 {
-		m.cause = membership.FirstJoin
+		m.cause = rejoin.FirstJoin
 	}
 
 	// An unknown cause is recorded as Asked, whose label is "other".
 	if m.recorder != nil && generation != m.generation {
-		m.recorder.Rebalanced(string(cmp.Or(m.cause, membership.Asked)), time.Since(cmp.Or(m.began, time.Now())))
+		m.recorder.Rebalanced(string(cmp.Or(m.cause, rejoin.Asked)), time.Since(cmp.Or(m.began, time.Now())))
 	}
 	m.cause, m.began = "", time.Time{}
 	m.generation = generation

@@ -12,7 +12,7 @@ import (
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer/internal/saramahost/balance"
 	"github.com/assignkit/assignkit/consumer/internal/wait"
-	"github.com/assignkit/assignkit/internal/group/membership"
+	"github.com/assignkit/assignkit/internal/group/rejoin"
 	"github.com/assignkit/assignkit/internal/host"
 )
 
@@ -106,7 +106,7 @@ func (o *offers) start(ctx context.Context) error {
 
 // requestRebalance has the running session start a rebalance, or else the next
 // join. It does not block.
-func (o *offers) requestRebalance(cause membership.Cause, reason string) {
+func (o *offers) requestRebalance(cause rejoin.Cause, reason string) {
 	o.meter.request(cause, reason)
 	o.requested.Store(&reason)
 	o.rebalance.Notify()
@@ -161,7 +161,7 @@ func (o *offers) beforeJoin(caller sarama.BalanceStrategy) {
 		return
 	}
 
-	o.meter.begin(membership.GroupRebalances)
+	o.meter.begin(rejoin.GroupRebalances)
 	if m := o.moves.Load(); m != nil && m.beforeJoin() && o.redate != nil {
 		o.redate(m.hooks.group.generation.Load())
 	}

@@ -12,8 +12,8 @@ import (
 
 	"github.com/assignkit/assignkit/consumer/internal/saramahost/balance"
 	"github.com/assignkit/assignkit/consumer/internal/saramahost/record"
-	"github.com/assignkit/assignkit/internal/group/membership"
 	"github.com/assignkit/assignkit/internal/group/protocol"
+	"github.com/assignkit/assignkit/internal/group/rejoin"
 	"github.com/assignkit/assignkit/internal/host"
 	"github.com/assignkit/assignkit/internal/host/edit"
 	"github.com/assignkit/assignkit/strategy"
@@ -150,7 +150,7 @@ func (all *assignors) rejoin(open context.Context, rebalance host.Rebalance, rea
 				"stop the members that use group.protocol=consumer (KIP-848)")
 		}
 	}
-	rebalance(membership.Asked, reason)
+	rebalance(rejoin.Asked, reason)
 	return nil
 }
 

@@ -5,8 +5,8 @@ import (
 	"context"
 	"slices"
 
-	"github.com/assignkit/assignkit/internal/group/membership"
 	"github.com/assignkit/assignkit/internal/group/protocol"
+	"github.com/assignkit/assignkit/internal/group/rejoin"
 	"github.com/assignkit/assignkit/internal/host/edit"
 	"github.com/assignkit/assignkit/internal/partitionlist"
 	"github.com/assignkit/assignkit/strategy"
@@ -251,7 +251,7 @@ func (a *Adapter) checkRestart(topics []string, userData []byte) {
 	switch {
 	case !changed || a.Name() == protocol.StickyName: // that format carries neither settings nor a checksum
 	case c.Rebalance != nil:
-		c.Rebalance(membership.MemberChanged, "the static member has restarted with other settings")
+		c.Rebalance(rejoin.MemberChanged, "the static member has restarted with other settings")
 	default:
 		a.Logger().Warn("this static member may have restarted with other labels, capacity, rack or topics; "+
 			"they apply at the next rebalance", "assignor", a.Name(), "fix", a.settings.Fix)

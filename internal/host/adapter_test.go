@@ -12,8 +12,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/assignkit/assignkit/internal/group/membership"
 	"github.com/assignkit/assignkit/internal/group/protocol"
+	"github.com/assignkit/assignkit/internal/group/rejoin"
 	"github.com/assignkit/assignkit/internal/host"
 	"github.com/assignkit/assignkit/internal/testkit/tune"
 	"github.com/assignkit/assignkit/strategies/sticky"
@@ -89,7 +89,7 @@ func TestRetriesBackOffAndEnd(t *testing.T) {
 		var calls atomic.Int32
 		broken := assignFunc(func(*strategy.Group) strategy.Assignment { calls.Add(1); panic("no") })
 		h, _ := host.NewAdapter(strategy.Cooperative(strategy.Fallback(broken, sticky.Assignor{})), quiet)
-		h.Attach(&host.Client{Context: t.Context(), Rebalance: func(membership.Cause, string) {
+		h.Attach(&host.Client{Context: t.Context(), Rebalance: func(rejoin.Cause, string) {
 			t.Error("got a rebalance, want none while the assignor fails")
 		}})
 		assign(t, h)

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/assignkit/assignkit/internal/group/membership"
+	"github.com/assignkit/assignkit/internal/group/rejoin"
 	"github.com/assignkit/assignkit/internal/group/workload"
 	"github.com/assignkit/assignkit/internal/host/round"
 	"github.com/assignkit/assignkit/internal/host/signals"
@@ -97,7 +97,7 @@ func (c *Collector) dryRun(
 	c.mu.Unlock()
 
 	if due {
-		rebalance(membership.SignalsChanged,
+		rebalance(rejoin.SignalsChanged,
 			fmt.Sprintf("by %s, %d partitions are to move", strings.Join(stable.uses, ", "), moved))
 	}
 }

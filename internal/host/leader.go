@@ -9,8 +9,8 @@ import (
 
 	"github.com/assignkit/assignkit/internal/call"
 	"github.com/assignkit/assignkit/internal/group/handover"
-	"github.com/assignkit/assignkit/internal/group/membership"
 	"github.com/assignkit/assignkit/internal/group/protocol"
+	"github.com/assignkit/assignkit/internal/group/rejoin"
 	"github.com/assignkit/assignkit/internal/host/describe"
 	"github.com/assignkit/assignkit/internal/host/diagnose"
 	"github.com/assignkit/assignkit/internal/host/edit"
@@ -196,7 +196,7 @@ type Result struct {
 }
 
 // A Rebalance asks for a rebalance. It must not block.
-type Rebalance func(cause membership.Cause, reason string)
+type Rebalance func(cause rejoin.Cause, reason string)
 
 // Lead returns what the request's watch needs for dry runs while the result is
 // in effect. The watch calls rebalance for an edit or for signals that would
@@ -205,8 +205,8 @@ func (r *Result) Lead(rebalance Rebalance) *edit.Lead {
 	lead := &edit.Lead{
 		Decision:  r.Decision,
 		Next:      func(context.Context) *round.Round { return r.roundOf(r.Next(r.request.Join.Members)) },
-		Rebalance: func(reason string) { rebalance(membership.PolicyChanged, reason) },
-		Recovered: func() { rebalance(membership.Asked, "the assignor works again") },
+		Rebalance: func(reason string) { rebalance(rejoin.PolicyChanged, reason) },
+		Recovered: func() { rebalance(rejoin.Asked, "the assignor works again") },
 	}
 	c := r.host.opts.Collector
 	if c == nil {

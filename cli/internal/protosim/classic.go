@@ -10,6 +10,7 @@ import (
 
 	"github.com/assignkit/assignkit/internal/group/coordinator"
 	"github.com/assignkit/assignkit/internal/group/membership"
+	"github.com/assignkit/assignkit/internal/group/rejoin"
 	"github.com/assignkit/assignkit/internal/group/wire"
 	"github.com/assignkit/assignkit/internal/host/describe"
 	"github.com/assignkit/assignkit/internal/host/preview"
@@ -107,7 +108,7 @@ func (c *classic) bootstrap(change *Change) (Cost, error) {
 		return Cost{}, err
 	}
 	return c.simulate(func() {
-		c.order[0].step(membership.Rejoin{Reason: "another assignor takes over", Cause: membership.Asked})
+		c.order[0].step(membership.Rejoin{Reason: "another assignor takes over", Cause: rejoin.Asked})
 	})
 }
 

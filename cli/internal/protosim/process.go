@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/assignkit/assignkit/internal/group/membership"
+	"github.com/assignkit/assignkit/internal/group/rejoin"
 	"github.com/assignkit/assignkit/internal/group/wire"
 	"github.com/assignkit/assignkit/internal/host/round"
 	"github.com/assignkit/assignkit/strategy"
@@ -72,7 +73,7 @@ func (p *process) update(spec strategy.Member) {
 		p.sendUserData()
 		return
 	}
-	p.step(membership.Rejoin{Reason: "the member says something else of itself", Cause: membership.MemberChanged})
+	p.step(membership.Rejoin{Reason: "the member says something else of itself", Cause: rejoin.MemberChanged})
 }
 
 // beats schedules an extra heartbeat, which shifts the timing of later

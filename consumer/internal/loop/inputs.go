@@ -7,6 +7,7 @@ import (
 
 	"github.com/assignkit/assignkit/consumer/internal/groupclient"
 	"github.com/assignkit/assignkit/internal/group/membership"
+	"github.com/assignkit/assignkit/internal/group/rejoin"
 	"github.com/assignkit/assignkit/internal/group/wire"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -87,7 +88,7 @@ func (l *Loop) SetHealth(h membership.Health) { l.postStep(h) }
 
 // RejoinIfStable asks for a rebalance if the group is still stable in the given
 // generation.
-func (l *Loop) RejoinIfStable(generation int32, cause membership.Cause, reason string) {
+func (l *Loop) RejoinIfStable(generation int32, cause rejoin.Cause, reason string) {
 	l.Post(func() {
 		s := l.Status()
 		stays := !l.opts.Shutdown.HasBegun() || s.Succession.Role.Waits()

@@ -8,6 +8,7 @@ import (
 	"github.com/assignkit/assignkit/internal/group/membership"
 	"github.com/assignkit/assignkit/internal/group/nudge"
 	"github.com/assignkit/assignkit/internal/group/protocol"
+	"github.com/assignkit/assignkit/internal/group/rejoin"
 )
 
 // A Nudger sends and receives nudges, the datagrams with which members notify
@@ -130,13 +131,13 @@ var nudgeDelays = [...]time.Duration{50 * time.Millisecond, 400 * time.Milliseco
 
 // joining notifies the other members if this member's JoinGroup starts the
 // rebalance.
-func (n *Nudger) joining(cause membership.Cause) {
+func (n *Nudger) joining(cause rejoin.Cause) {
 	if n == nil {
 		return
 	}
 	switch cause {
-	case membership.Draining, membership.ShuttingDown, membership.TopicsChanged, membership.Subscribed,
-		membership.SignalsChanged, membership.PolicyChanged, membership.Asked:
+	case rejoin.Draining, rejoin.ShuttingDown, rejoin.TopicsChanged, rejoin.Subscribed,
+		rejoin.SignalsChanged, rejoin.PolicyChanged, rejoin.Asked:
 		n.stopTimers()
 		for _, delay := range nudgeDelays {
 			n.timers = append(n.timers, time.AfterFunc(delay, n.send))

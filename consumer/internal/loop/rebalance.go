@@ -6,6 +6,7 @@ import (
 	"github.com/assignkit/assignkit/consumer/internal/leader"
 	"github.com/assignkit/assignkit/internal/group/membership"
 	"github.com/assignkit/assignkit/internal/group/protocol"
+	"github.com/assignkit/assignkit/internal/group/rejoin"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -178,17 +179,17 @@ func (l *Loop) endRebalance() {
 // brokers log. Reasons that Sarama does not have keep their text.
 func SaramaReason(r membership.Reason) string {
 	switch {
-	case r.Cause == membership.FirstJoin:
+	case r.Cause == rejoin.FirstJoin:
 		return ""
-	case r.Cause == membership.GroupRebalances:
+	case r.Cause == rejoin.GroupRebalances:
 		return "group is rebalancing"
-	case r.Cause == membership.UnknownMember:
+	case r.Cause == rejoin.UnknownMember:
 		return "member id is not known by the group coordinator"
-	case r.Cause == membership.OtherGeneration:
+	case r.Cause == rejoin.OtherGeneration:
 		return "generation id is not current"
-	case r.Cause == membership.TopicsChanged:
+	case r.Cause == rejoin.TopicsChanged:
 		return "partitions were added to a subscribed topic"
-	case r.Cause == membership.ShuttingDown && (r.Text == "closed" || r.Text == "its context ended"):
+	case r.Cause == rejoin.ShuttingDown && (r.Text == "closed" || r.Text == "its context ended"):
 		return "the consumer is being closed"
 	}
 	return r.Text

@@ -14,6 +14,7 @@ import (
 	"github.com/assignkit/assignkit/consumer/internal/partition"
 	"github.com/assignkit/assignkit/consumer/internal/wait"
 	"github.com/assignkit/assignkit/internal/group/membership"
+	"github.com/assignkit/assignkit/internal/group/rejoin"
 	"github.com/assignkit/assignkit/internal/group/wire"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -62,13 +63,13 @@ func (l *Loop) SessionCause() error {
 		return sarama.ErrFencedInstancedId
 	case l.opts.Shutdown.HasBegun() || status.State == membership.Leaving:
 		return nil
-	case status.Reason.Cause == membership.UnknownMember:
+	case status.Reason.Cause == rejoin.UnknownMember:
 		return sarama.ErrUnknownMemberId
-	case status.Reason.Cause == membership.OtherGeneration:
+	case status.Reason.Cause == rejoin.OtherGeneration:
 		return sarama.ErrIllegalGeneration
 	case status.Generation == strategy.NoGeneration:
 		return sarama.ErrSessionHeartbeatFailed
-	case status.Reason.Cause == membership.TopicsChanged:
+	case status.Reason.Cause == rejoin.TopicsChanged:
 		return sarama.ErrSessionPartitionCountChanged
 	}
 	return sarama.ErrRebalanceInProgress

@@ -18,7 +18,7 @@ import (
 
 	"github.com/assignkit/assignkit/consumer/internal/groupmetrics"
 	"github.com/assignkit/assignkit/consumer/internal/saramahost/record"
-	"github.com/assignkit/assignkit/internal/group/membership"
+	"github.com/assignkit/assignkit/internal/group/rejoin"
 	"github.com/assignkit/assignkit/internal/host/edit"
 )
 
@@ -45,7 +45,7 @@ type slot = record.Slot
 // with Prometheus. Registering fails if cfg.Group is empty.
 func New(cfg Config) *Collector {
 	labels := groupmetrics.NewLabels(cfg.Group, cfg.Client)
-	m := &member{Set: groupmetrics.New(labels, membership.Causes), group: cfg.Group}
+	m := &member{Set: groupmetrics.New(labels, rejoin.Causes), group: cfg.Group}
 	m.failing = func() []string { return nil }
 	return &Collector{slot: record.NewSlot(m), member: m}
 }

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/assignkit/assignkit/internal/group/protocol"
+	"github.com/assignkit/assignkit/internal/group/rejoin"
 	"github.com/assignkit/assignkit/internal/group/wire"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -58,7 +59,7 @@ func TestChangedAttributeStartsRebalance(t *testing.T) {
 			if data := r.sentUserData(); data.Capacity != test.wantCapacity || data.Draining != test.wantDraining {
 				t.Errorf("UserData = %+v, want capacity %d, draining %t", data, test.wantCapacity, test.wantDraining)
 			}
-			if got := r.m.Status().Reason.Cause; !slices.Contains(Causes, got) {
+			if got := r.m.Status().Reason.Cause; !slices.Contains(rejoin.Causes, got) {
 				t.Errorf("Status().Reason.Cause = %q, want one of Causes", got)
 			}
 			r.completeRound(r.m.generation+1, 0, 1)

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/assignkit/assignkit/internal/group/rejoin"
 	"github.com/assignkit/assignkit/internal/group/wire"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -59,7 +60,7 @@ type ConsumerMachine struct {
 }
 
 // brokerChanged is the reason of a rebalance that the member did not cause.
-var brokerChanged = Reason{GroupRebalances, "the broker changed the assignment"}
+var brokerChanged = Reason{rejoin.GroupRebalances, "the broker changed the assignment"}
 
 // NewConsumer returns a member in state [Down]. Its heartbeats follow the
 // broker's interval, unless [Config.Heartbeat] is shorter.
@@ -164,7 +165,7 @@ func (m *ConsumerMachine) handleInput(in Input) {
 	switch in := in.(type) {
 	case Start:
 		if m.state == Down {
-			m.becomeDiscovering(Reason{FirstJoin, "joining for the first time"})
+			m.becomeDiscovering(Reason{rejoin.FirstJoin, "joining for the first time"})
 		}
 
 	case Subscribe:
@@ -175,7 +176,7 @@ func (m *ConsumerMachine) handleInput(in Input) {
 		m.denied = in.Denied
 		m.matched = in.Matched
 		if m.setTopics(in) {
-			m.setReason(Reason{Subscribed, "the subscription changed"})
+			m.setReason(Reason{rejoin.Subscribed, "the subscription changed"})
 		}
 		if in.Known != nil {
 			m.setKnown(in.Known)
@@ -195,10 +196,10 @@ func (m *ConsumerMachine) handleInput(in Input) {
 		if in.To > 1 {
 			m.out.Refused = ErrBrokerAssigns
 		} else {
-			m.setDraining(in.To == 0, Reason{Draining, "the capacity changed"})
+			m.setDraining(in.To == 0, Reason{rejoin.Draining, "the capacity changed"})
 		}
 	case Drain:
-		m.setDraining(true, Reason{Draining, "draining"})
+		m.setDraining(true, Reason{rejoin.Draining, "draining"})
 	case Labels, Rejoin:
 		m.out.Refused = ErrBrokerAssigns
 
@@ -403,7 +404,7 @@ func (m *ConsumerMachine) handleCommit(f *inFlightRequest, codes []wire.Code) {
 	switch code := m.applyCommitCodes(f, codes); {
 	case code == wire.None, code.Kind() == wire.Transient:
 	case code == wire.UnknownMemberID:
-		m.rejoin(code, Reason{UnknownMember, "commit refused: the group does not know the member"})
+		m.rejoin(code, Reason{rejoin.UnknownMember, "commit refused: the group does not know the member"})
 	case code.Kind() == wire.Moved:
 		m.loseCoordinator()
 	case code.Kind() == wire.Final:

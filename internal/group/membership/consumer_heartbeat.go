@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/assignkit/assignkit/internal/group/rejoin"
 	"github.com/assignkit/assignkit/internal/group/wire"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -329,9 +330,11 @@ func (m *ConsumerMachine) handleHeartbeatError(reply *wire.ConsumerHeartbeatRepl
 		// A classic group refuses its conversion with this code.
 		m.retryJoin(err, conversionPatience)
 	case code == wire.FencedMemberEpoch:
-		m.rejoin(wire.IllegalGeneration, Reason{OtherGeneration, "heartbeat refused: the member's epoch is fenced"})
+		m.rejoin(wire.IllegalGeneration,
+			Reason{rejoin.OtherGeneration, "heartbeat refused: the member's epoch is fenced"})
 	case code == wire.UnknownMemberID || code == wire.GroupIDNotFound:
-		m.rejoin(wire.UnknownMemberID, Reason{UnknownMember, "heartbeat refused: the group does not know the member"})
+		m.rejoin(wire.UnknownMemberID,
+			Reason{rejoin.UnknownMember, "heartbeat refused: the group does not know the member"})
 	case code == wire.InvalidRegularExpression:
 		// The member also finds the pattern's topics itself, so it can name
 		// them.
@@ -384,10 +387,10 @@ func (m *ConsumerMachine) retryJoin(err error, patience Time) {
 func (m *ConsumerMachine) expireMembership() {
 	switch {
 	case m.sessionOver():
-		m.rejoin(wire.None, Reason{SessionExpired, "session expired"})
+		m.rejoin(wire.None, Reason{rejoin.SessionExpired, "session expired"})
 		m.loseCoordinator()
 	case len(m.unreleased) > 0 && m.now >= m.rebalanceFrom+m.cfg.Rebalance:
-		m.rejoin(wire.None, Reason{SessionExpired, "partitions were not revoked within the rebalance timeout"})
+		m.rejoin(wire.None, Reason{rejoin.SessionExpired, "partitions were not revoked within the rebalance timeout"})
 	}
 }
 

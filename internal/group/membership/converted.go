@@ -1,6 +1,9 @@
 package membership
 
-import "github.com/assignkit/assignkit/strategy"
+import (
+	"github.com/assignkit/assignkit/internal/group/rejoin"
+	"github.com/assignkit/assignkit/strategy"
+)
 
 // When a member of the consumer protocol joins a classic group, the broker
 // converts the group and emulates the classic protocol for the other members.
@@ -31,7 +34,7 @@ const maxEpochLag = 64
 // first. No response names the current generation, so that member tries the
 // next higher number. m.round is the epoch in the last JoinGroup response.
 func (m *Machine) followDowngrade() bool {
-	reason := Reason{GroupRebalances, "the group became classic again"}
+	reason := Reason{rejoin.GroupRebalances, "the group became classic again"}
 	switch {
 	case !m.keepsThroughDowngrade():
 		return false

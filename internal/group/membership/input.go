@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/assignkit/assignkit/internal/group/protocol"
+	"github.com/assignkit/assignkit/internal/group/rejoin"
 	"github.com/assignkit/assignkit/internal/group/wire"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -140,7 +141,7 @@ type Commit struct {
 // Rejoin asks for a rebalance.
 type Rejoin struct {
 	Reason string
-	Cause  Cause // defaults to [Asked]
+	Cause  rejoin.Cause // defaults to [rejoin.Asked]
 }
 
 // InheritanceRefused starts a rebalance, unless one has replaced the assignment

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/assignkit/assignkit/internal/group/rejoin"
 	"github.com/assignkit/assignkit/internal/group/wire"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -142,7 +143,7 @@ func (m *Machine) enterRound(reply *wire.JoinReply) {
 		// The group turns out to use the consumer protocol. The broker then
 		// assigns, and ignores the draining flag, so the member must join again
 		// without topics.
-		m.requestRejoin(Reason{Draining, "draining"})
+		m.requestRejoin(Reason{rejoin.Draining, "draining"})
 	}
 
 	// Commits wait from here until the assignment arrives.
@@ -184,14 +185,14 @@ func (m *Machine) joinedAfterRestart(r *wire.JoinReply) {
 		// group is classic again, but keeps the broker's assignment. If the
 		// group still uses the consumer protocol, another join affects no other
 		// member.
-		m.requestRejoin(Reason{MemberChanged, "the group may have become classic again"})
+		m.requestRejoin(Reason{rejoin.MemberChanged, "the group may have become classic again"})
 	case m.draining:
 		// The old assignment has partitions that the member no longer wants.
-		m.requestRejoin(Reason{Draining, "draining"})
+		m.requestRejoin(Reason{rejoin.Draining, "draining"})
 	}
 }
 
-var leaderRestarted = Reason{LeaderRestarted, "the leader restarted"}
+var leaderRestarted = Reason{rejoin.LeaderRestarted, "the leader restarted"}
 
 // refuseInheritance applies an [InheritanceRefused] input. A join since then
 // has already replaced the inherited assignment.
@@ -216,7 +217,7 @@ func (m *Machine) handleError(code wire.Code, what string) {
 	case code == wire.UnknownMemberID, code == wire.GroupIDNotFound && m.memberID != "":
 		m.callbacks.lossCode = wire.UnknownMemberID
 		m.retry()
-		m.forget(Reason{UnknownMember, what + ": the group does not know the member"})
+		m.forget(Reason{rejoin.UnknownMember, what + ": the group does not know the member"})
 	case code == wire.IllegalGeneration && m.followDowngrade():
 		// The group has returned to the classic protocol, which changes the
 		// generation but moves no partition.
@@ -225,7 +226,7 @@ func (m *Machine) handleError(code wire.Code, what string) {
 		// have other owners. The member id is still valid.
 		m.callbacks.lossCode = code
 		m.lose()
-		m.startOver(Reason{OtherGeneration, what + ": the group is in another generation"})
+		m.startOver(Reason{rejoin.OtherGeneration, what + ": the group is in another generation"})
 	case code.Kind() == wire.Final:
 		m.fail(code)
 	// Rediscover the coordinator after other errors, such as

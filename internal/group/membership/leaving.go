@@ -1,6 +1,7 @@
 package membership
 
 import (
+	"github.com/assignkit/assignkit/internal/group/rejoin"
 	"github.com/assignkit/assignkit/internal/group/wire"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -136,7 +137,7 @@ func (m *Machine) sendLeaveGroup() {
 	m.leave.requested = true
 	m.send(slotLeave, Offsets, m.generation, m.cfg.Request, wire.Leave{
 		Group: m.cfg.Group, MemberID: m.memberID, InstanceID: m.cfg.InstanceID,
-		Reason: m.cfg.wording(Reason{ShuttingDown, m.leave.reason}),
+		Reason: m.cfg.wording(Reason{rejoin.ShuttingDown, m.leave.reason}),
 	})
 }
 

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/assignkit/assignkit/internal/group/protocol"
+	"github.com/assignkit/assignkit/internal/group/rejoin"
 	"github.com/assignkit/assignkit/internal/group/wire"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -113,7 +114,7 @@ func (m *Machine) handleInput(in Input) {
 	case Start:
 		if m.state == Down {
 			m.awaitUserData()
-			m.becomeDiscovering(Reason{FirstJoin, "joining for the first time"})
+			m.becomeDiscovering(Reason{rejoin.FirstJoin, "joining for the first time"})
 		}
 
 	case Subscribe:
@@ -289,7 +290,7 @@ func (m *Machine) expireSession() {
 	if m.sessionOver() {
 		m.callbacks.lossCode = wire.None
 		m.lose()
-		m.reason = Reason{SessionExpired, "session expired"}
+		m.reason = Reason{rejoin.SessionExpired, "session expired"}
 		m.loseCoordinator()
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/assignkit/assignkit/internal/group/protocol"
+	"github.com/assignkit/assignkit/internal/group/rejoin"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -92,7 +93,7 @@ func (m *Machine) reportPrepared() {
 	if len(p.incoming.minus(p.done)) > 0 {
 		wait = preparedGather
 	}
-	m.gatherFor(Reason{Preparing, "partitions were prepared"}, wait)
+	m.gatherFor(Reason{rejoin.Preparing, "partitions were prepared"}, wait)
 }
 
 // endPreparing drops the preparation state of partitions whose Assign callback

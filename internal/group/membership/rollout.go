@@ -4,6 +4,7 @@ import (
 	"cmp"
 
 	"github.com/assignkit/assignkit/internal/group/protocol"
+	"github.com/assignkit/assignkit/internal/group/rejoin"
 	"github.com/assignkit/assignkit/internal/group/succession"
 )
 
@@ -51,10 +52,10 @@ func (m *Machine) waitsUntil() Time {
 // of either only from a join.
 func (m *Machine) advanceRollout() {
 	if m.rollout.Unproven && m.trial.proven {
-		m.requestRejoin(Reason{MemberChanged, "the revision has proven itself"})
+		m.requestRejoin(Reason{rejoin.MemberChanged, "the revision has proven itself"})
 	}
 	if m.rollout.waits() && m.now >= m.waitsUntil() {
-		m.requestRejoin(Reason{MemberChanged, "no longer waiting for the deploy"})
+		m.requestRejoin(Reason{rejoin.MemberChanged, "no longer waiting for the deploy"})
 	}
 }
 
@@ -128,7 +129,7 @@ func (m *Machine) setHealth(h Health) {
 		// The revision's other members stay unready after a failed trial, and
 		// may get no record to prove themselves with. A rebalance tells them
 		// that this member has proven it.
-		m.requestRejoin(Reason{MemberChanged, "the revision has proven itself"})
+		m.requestRejoin(Reason{rejoin.MemberChanged, "the revision has proven itself"})
 	}
 	if h.Proven != t.proven {
 		t.proven = h.Proven
@@ -181,9 +182,9 @@ func (m *Machine) advanceTrial() {
 	case m.pendingLeave != nil:
 		// A stopping member gives up its partitions anyway.
 	case !handsBack && m.health() == protocol.HealthFailing && m.now >= m.trial.askAt:
-		m.requestRejoin(Reason{MemberChanged, "the new revision keeps failing"})
+		m.requestRejoin(Reason{rejoin.MemberChanged, "the new revision keeps failing"})
 	case handsBack && m.trial.reported.AsksToHandBack() && !m.health().AsksToHandBack():
-		m.requestRejoin(Reason{MemberChanged, "the revision is tried again"})
+		m.requestRejoin(Reason{rejoin.MemberChanged, "the revision is tried again"})
 	}
 }
 

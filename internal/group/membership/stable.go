@@ -3,6 +3,7 @@ package membership
 import (
 	"time"
 
+	"github.com/assignkit/assignkit/internal/group/rejoin"
 	"github.com/assignkit/assignkit/internal/group/wire"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -44,7 +45,7 @@ func (m *Machine) checkFollowUp() {
 		// The leader has postponed moves until their new owners report that
 		// they are prepared. Do not wait forever for that. A static member may
 		// have restarted with an older build that sends no such report.
-		m.requestRejoin(Reason{Preparing, "checking on postponed moves"})
+		m.requestRejoin(Reason{rejoin.Preparing, "checking on postponed moves"})
 	default:
 		// The member that should have revoked and rejoined may be a static one
 		// that stopped without leaving.
@@ -159,11 +160,11 @@ func (m *Machine) handleRebalanceInProgress(request *inFlightRequest) {
 
 		// A changed topic may be the cause. Joining with fresh metadata saves a
 		// second rebalance for it.
-		m.becomeRevoking(Reason{GroupRebalances, "the group is rebalancing"}, m.now+m.revokeWait())
+		m.becomeRevoking(Reason{rejoin.GroupRebalances, "the group is rebalancing"}, m.now+m.revokeWait())
 		m.awaitMetadata()
 	case Assigning:
 		// The round that this leader is computing has been superseded.
-		m.becomeRevoking(Reason{GroupRebalances, "the group is rebalancing"}, m.now)
+		m.becomeRevoking(Reason{rejoin.GroupRebalances, "the group is rebalancing"}, m.now)
 		m.awaitMetadata()
 	case Revoking:
 		// Other members are waiting now, so a slow revocation must not hold up

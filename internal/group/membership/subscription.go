@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/assignkit/assignkit/internal/group/protocol"
+	"github.com/assignkit/assignkit/internal/group/rejoin"
 	"github.com/assignkit/assignkit/internal/group/wire"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -169,7 +170,7 @@ func (m *Machine) keepUserData(byName map[string][]byte) {
 // from after the first round will do, unless a Rejoin has come since.
 func (m *Machine) needsRefresh() bool {
 	late := m.dataBy > 0
-	second := m.reason.Cause == FollowUp || m.reason.Cause == Announced
+	second := m.reason.Cause == rejoin.FollowUp || m.reason.Cause == rejoin.Announced
 	return m.data.changing && !m.data.settled && !late && (!second || m.dataPredatesRejoin())
 }
 

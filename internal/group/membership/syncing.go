@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/assignkit/assignkit/internal/group/protocol"
+	"github.com/assignkit/assignkit/internal/group/rejoin"
 	"github.com/assignkit/assignkit/internal/group/wire"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -230,10 +231,10 @@ func (m *Machine) apply(given set, userData []byte) {
 // the new topics, labels or capacity would never take effect.
 func (m *Machine) checkOldAssignment(given set, a *protocol.Assignment, encoded []byte) {
 	if slices.ContainsFunc(given, func(p strategy.TopicPartition) bool { return !m.subscribes(p.Topic) }) {
-		m.requestRejoin(Reason{Subscribed, "the former self subscribed to more"})
+		m.requestRejoin(Reason{rejoin.Subscribed, "the former self subscribed to more"})
 	}
 	if m.rejoinReason == (Reason{}) && m.mayHaveChanged(a, encoded) {
-		m.requestRejoin(Reason{MemberChanged, "the group knows the member as it was before it was restarted"})
+		m.requestRejoin(Reason{rejoin.MemberChanged, "the group knows the member as it was before it was restarted"})
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/assignkit/assignkit/internal/group/protocol"
+	"github.com/assignkit/assignkit/internal/group/rejoin"
 )
 
 // requestRejoin starts a rebalance as soon as possible.
@@ -16,7 +17,7 @@ func (m *Machine) requestRejoin(r Reason) { m.rejoinReason, m.gatherBy = r, 0 }
 // members' metadata. Joins report that until one leads to an assignment.
 func (m *Machine) rejoin(in Rejoin) {
 	m.rejoins.asked++
-	m.requestRejoin(Reason{cmp.Or(in.Cause, Asked), in.Reason})
+	m.requestRejoin(Reason{cmp.Or(in.Cause, rejoin.Asked), in.Reason})
 }
 
 // gather requests a rebalance that starts once [Config.Gather] has passed since
@@ -46,7 +47,7 @@ func (m *Machine) drain() {
 		m.out.Refused = ErrSticky
 	case !m.draining:
 		m.draining = true
-		m.gather(Reason{Draining, "draining"})
+		m.gather(Reason{rejoin.Draining, "draining"})
 	}
 }
 
@@ -60,14 +61,14 @@ func (m *Machine) setCapacity(to int32) {
 		m.drain()
 	case m.describable(m.cfg.Labels, to) && (m.draining || to != max(m.cfg.Capacity, 1)):
 		m.draining, m.cfg.Capacity = false, to
-		m.gather(Reason{MemberChanged, "the capacity changed"})
+		m.gather(Reason{rejoin.MemberChanged, "the capacity changed"})
 	}
 }
 
 func (m *Machine) setLabels(to map[string]string) {
 	if m.describable(to, m.cfg.Capacity) && !maps.Equal(to, m.cfg.Labels) {
 		m.cfg.Labels = maps.Clone(to)
-		m.gather(Reason{MemberChanged, "the labels changed"})
+		m.gather(Reason{rejoin.MemberChanged, "the labels changed"})
 	}
 }
 
@@ -110,7 +111,7 @@ func (m *Machine) subscribe(in Subscribe) {
 	if changed {
 		// An assignor's user data may depend on the topics.
 		m.awaitUserData()
-		m.gather(Reason{Subscribed, "the subscription changed"})
+		m.gather(Reason{rejoin.Subscribed, "the subscription changed"})
 	}
 	if in.Known != nil {
 		m.applyMetadata(in.Known)
@@ -131,14 +132,14 @@ func (m *Machine) applyMetadata(topics []TopicCount) {
 // deletion.
 func (m *Machine) checkTopics() {
 	if !slices.Equal(m.subscribed(), m.baseline) {
-		m.gather(Reason{TopicsChanged, "topics changed"})
+		m.gather(Reason{rejoin.TopicsChanged, "topics changed"})
 	}
 
 	for i := range m.assignedTopics {
 		t := &m.assignedTopics[i]
 		n, ok := m.count(t.Topic)
 		if ok && n != t.Partitions || !ok && t.seen {
-			m.gather(Reason{TopicsChanged, "topics changed"})
+			m.gather(Reason{rejoin.TopicsChanged, "topics changed"})
 		}
 		t.seen = t.seen || ok
 	}
@@ -146,51 +147,17 @@ func (m *Machine) checkTopics() {
 
 // A Reason describes why a member rejoins. The zero value means no reason.
 type Reason struct {
-	Cause Cause
+	Cause rejoin.Cause
 	Text  string // sent to the coordinator, and logged
-}
-
-// A Cause is a category of reasons, usable as a metric label.
-type Cause string
-
-// The causes. A [Rejoin] has the cause [Asked] unless it names another.
-const (
-	FirstJoin       Cause = "first_join"
-	GroupRebalances Cause = "group" // another member joined, left or requested a rebalance
-	FollowUp        Cause = "follow_up"
-	Announced       Cause = "announced"
-	FollowUpMissing Cause = "follow_up_missing"
-	Interrupted     Cause = "interrupted"
-	TopicsChanged   Cause = "topics"
-	Subscribed      Cause = "subscription"
-	LeaderRestarted Cause = "leader_restarted"
-	Draining        Cause = "drain"
-	MemberChanged   Cause = "description"
-	ShuttingDown    Cause = "leaving"
-	SessionExpired  Cause = "session_expired"
-	UnknownMember   Cause = "unknown_member"
-	OtherGeneration Cause = "other_generation"
-	SignalsChanged  Cause = "signals"
-	Asked           Cause = "other"
-
-	Preparing     Cause = "preparation"
-	PolicyChanged Cause = "policy"
-)
-
-// Causes lists all causes.
-var Causes = []Cause{
-	FirstJoin, GroupRebalances, FollowUp, Announced, FollowUpMissing, Interrupted, TopicsChanged, Subscribed,
-	LeaderRestarted, Draining, MemberChanged, ShuttingDown, SessionExpired, UnknownMember, OtherGeneration,
-	SignalsChanged, Preparing, PolicyChanged, Asked,
 }
 
 // The reasons for the rounds that follow another round or precede leaving.
 var (
-	followUpReason     = Reason{FollowUp, "second round: reassigning the revoked partitions"}
-	announcedReason    = Reason{Announced, "second round: carrying out the announced moves"}
-	noFollowUpReason   = Reason{FollowUpMissing, "the expected second round did not start"}
-	interruptedReason  = Reason{Interrupted, "the previous rebalance was interrupted"}
-	lastHandOverReason = Reason{ShuttingDown, "handing over partitions before leaving"}
+	followUpReason     = Reason{rejoin.FollowUp, "second round: reassigning the revoked partitions"}
+	announcedReason    = Reason{rejoin.Announced, "second round: carrying out the announced moves"}
+	noFollowUpReason   = Reason{rejoin.FollowUpMissing, "the expected second round did not start"}
+	interruptedReason  = Reason{rejoin.Interrupted, "the previous rebalance was interrupted"}
+	lastHandOverReason = Reason{rejoin.ShuttingDown, "handing over partitions before leaving"}
 )
 
 // wording returns the text that tells the coordinator of a reason.

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/assignkit/assignkit/internal/group/rejoin"
 	"github.com/assignkit/assignkit/internal/group/wire"
 )
 
@@ -173,14 +174,14 @@ func TestJoinOfOthersRebalanceWaitsForMetadataRefresh(t *testing.T) {
 func TestNewMemberReportsFirstJoinAsReason(t *testing.T) {
 	r := newRig(t, Config{})
 
-	want := Reason{Cause: FirstJoin, Text: "joining for the first time"}
+	want := Reason{Cause: rejoin.FirstJoin, Text: "joining for the first time"}
 	if got := r.m.Status().Reason; got != want {
 		t.Errorf("Status().Reason = %+v, want %+v", got, want)
 	}
 }
 
 func TestStatusReportsReasonForRejoining(t *testing.T) {
-	unknownMember := Reason{Cause: UnknownMember, Text: "heartbeat refused: the group does not know the member"}
+	unknownMember := Reason{Cause: rejoin.UnknownMember, Text: "heartbeat refused: the group does not know the member"}
 	tests := map[string]struct {
 		event func(*rig)
 		want  Reason
@@ -190,15 +191,15 @@ func TestStatusReportsReasonForRejoining(t *testing.T) {
 		},
 		"Rejoin": {
 			event: func(r *rig) { r.step(Rejoin{}) },
-			want:  Reason{Cause: Asked},
+			want:  Reason{Cause: rejoin.Asked},
 		},
 		"Rejoin with a cause": {
-			event: func(r *rig) { r.step(Rejoin{Reason: "lag", Cause: SignalsChanged}) },
-			want:  Reason{Cause: SignalsChanged, Text: "lag"},
+			event: func(r *rig) { r.step(Rejoin{Reason: "lag", Cause: rejoin.SignalsChanged}) },
+			want:  Reason{Cause: rejoin.SignalsChanged, Text: "lag"},
 		},
 		"group rebalances": {
 			event: func(r *rig) { r.heartbeat(wire.RebalanceInProgress) },
-			want:  Reason{Cause: GroupRebalances, Text: "the group is rebalancing"},
+			want:  Reason{Cause: rejoin.GroupRebalances, Text: "the group is rebalancing"},
 		},
 		"unknown member": {
 			event: func(r *rig) { r.heartbeat(wire.UnknownMemberID) },
@@ -214,11 +215,11 @@ func TestStatusReportsReasonForRejoining(t *testing.T) {
 		},
 		"session expired": {
 			event: func(r *rig) { r.advance(r.m.cfg.Session) },
-			want:  Reason{Cause: SessionExpired, Text: "session expired"},
+			want:  Reason{Cause: rejoin.SessionExpired, Text: "session expired"},
 		},
 		"subscription changed": {
 			event: func(r *rig) { r.step(Subscribe{Topics: []string{"t", "u"}}) },
-			want:  Reason{Cause: Subscribed, Text: "the subscription changed"},
+			want:  Reason{Cause: rejoin.Subscribed, Text: "the subscription changed"},
 		},
 	}
 	for name, test := range tests {
@@ -231,7 +232,7 @@ func TestStatusReportsReasonForRejoining(t *testing.T) {
 			if got != test.want {
 				t.Errorf("Status().Reason = %+v, want %+v", got, test.want)
 			}
-			if got.Cause != "" && !slices.Contains(Causes, got.Cause) {
+			if got.Cause != "" && !slices.Contains(rejoin.Causes, got.Cause) {
 				t.Errorf("Status().Reason.Cause = %q, want one of Causes", got.Cause)
 			}
 		})

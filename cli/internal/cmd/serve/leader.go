@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"github.com/assignkit/assignkit/internal/format/pipe"
-	"github.com/assignkit/assignkit/internal/group/membership"
 	"github.com/assignkit/assignkit/internal/group/protocol"
+	"github.com/assignkit/assignkit/internal/group/rejoin"
 	"github.com/assignkit/assignkit/internal/host"
 	"github.com/assignkit/assignkit/internal/words"
 	"github.com/assignkit/assignkit/strategy"
@@ -46,7 +46,7 @@ func (s *server) assignForLeader(ctx context.Context, request *pipe.Request) ([]
 	}
 
 	// The watch marks a rebalance as due if a new policy would move partitions.
-	lead := result.Lead(func(membership.Cause, string) { led.due.Store(true) })
+	lead := result.Lead(func(rejoin.Cause, string) { led.due.Store(true) })
 	lead.Recovered = nil // the jar retries a failed assignor itself
 	led.watch.Assigned(lead)
 
