@@ -137,6 +137,7 @@ linters:
             - "${config-path}/internal/expression/**"
             - "${config-path}/internal/lazy/**"
             - "${config-path}/internal/limited/**"
+            - "${config-path}/internal/loglimit/**"
             - "${config-path}/internal/call/**"
             - "${config-path}/internal/owner/**"
             - "${config-path}/internal/pluginerr/**"

@@ -21,9 +21,9 @@ import (
 	"github.com/assignkit/assignkit/consumer/internal/readiness"
 	"github.com/assignkit/assignkit/consumer/internal/shutdown"
 	"github.com/assignkit/assignkit/consumer/internal/topics"
-	"github.com/assignkit/assignkit/consumer/internal/wait"
 	"github.com/assignkit/assignkit/internal/kafka/conn"
 	"github.com/assignkit/assignkit/internal/kafka/transport"
+	"github.com/assignkit/assignkit/internal/loglimit"
 	"github.com/assignkit/assignkit/internal/offsetstore"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -69,7 +69,7 @@ type runner struct {
 	recordHandled, recordFailed latch // read by [member.observeTrial]
 
 	connectWarning sync.Once
-	logLimits      sync.Map // maps a log message to its rate limiter, a *wait.LogLimit
+	logLimits      loglimit.ByKey
 }
 
 // init sets up the runner without connecting to a broker. If it succeeds, the
@@ -258,7 +258,7 @@ func (r *runner) notify(e Event) {
 // observeRepeated is like observe, for an event that may be very frequent. It
 // limits the rate of logging for each key.
 func (r *runner) observeRepeated(key string, e Event) {
-	if omitted, ok := r.logLimit(key).Allow(); ok {
+	if omitted, ok := r.logLimits.Allow(key); ok {
 		logEvent(r.log, e, omitted...)
 	}
 	r.notify(e)
@@ -266,15 +266,10 @@ func (r *runner) observeRepeated(key string, e Event) {
 
 // logRepeated logs a message with a rate limit.
 func (r *runner) logRepeated(level slog.Level, message string, args ...any) {
-	if omitted, ok := r.logLimit(message).Allow(); ok {
+	if omitted, ok := r.logLimits.Allow(message); ok {
 		args = append(args, omitted...)
 		r.log.Log(context.Background(), level, message, args...)
 	}
-}
-
-func (r *runner) logLimit(key string) *wait.LogLimit {
-	limit, _ := r.logLimits.LoadOrStore(key, &wait.LogLimit{})
-	return limit.(*wait.LogLimit)
 }
 
 // observeFetch turns a report of the fetcher into an event.

@@ -4,9 +4,8 @@ import (
 	"cmp"
 	"context"
 	"log/slog"
-	"sync"
 
-	"github.com/assignkit/assignkit/consumer/internal/wait"
+	"github.com/assignkit/assignkit/internal/loglimit"
 )
 
 // limitErrors returns a logger that limits the repeats of each error message.
@@ -17,13 +16,12 @@ func limitErrors(logger *slog.Logger) *slog.Logger {
 
 type limitingHandler struct {
 	slog.Handler
-	limits sync.Map // a *wait.LogLimit for each message
+	limits loglimit.ByKey
 }
 
 func (h *limitingHandler) Handle(ctx context.Context, r slog.Record) error {
 	if r.Level >= slog.LevelError {
-		limit, _ := h.limits.LoadOrStore(r.Message, &wait.LogLimit{})
-		omitted, ok := limit.(*wait.LogLimit).Allow()
+		omitted, ok := h.limits.Allow(r.Message)
 		if !ok {
 			return nil
 		}

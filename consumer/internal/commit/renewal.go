@@ -9,8 +9,8 @@ import (
 	"github.com/assignkit/assignkit/consumer/internal/groupclient"
 	"github.com/assignkit/assignkit/consumer/internal/offsetrule"
 	"github.com/assignkit/assignkit/consumer/internal/partition"
-	"github.com/assignkit/assignkit/consumer/internal/wait"
 	"github.com/assignkit/assignkit/internal/group/wire"
+	"github.com/assignkit/assignkit/internal/loglimit"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -22,7 +22,7 @@ type Renewer struct {
 	OnlyRepairs bool // see [offsetrule.Commit]
 	Log         *slog.Logger
 
-	warnings wait.LogLimit
+	warnings loglimit.Limit
 
 	mu       sync.Mutex
 	schedule *offsetrule.Schedule

@@ -4,7 +4,7 @@ import (
 	"log/slog"
 	"time"
 
-	"github.com/assignkit/assignkit/consumer/internal/wait"
+	"github.com/assignkit/assignkit/internal/loglimit"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -82,7 +82,7 @@ func (f *Fetcher) report(r Report) {
 // It calls Config.Report without the mutex, so that a slow callback holds up no
 // fetch.
 func (f *Fetcher) reporter() {
-	var limit wait.LogLimit // a broker may fail and recover with each request
+	var limit loglimit.Limit // a broker may fail and recover with each request
 	for ended := false; !ended; {
 		select {
 		case <-f.ended.Done():
@@ -106,7 +106,7 @@ func (f *Fetcher) reporter() {
 
 // log logs a [BrokerTrouble] report, within a rate limit. The fetcher's user
 // logs all other kinds of report.
-func log(l *slog.Logger, limit *wait.LogLimit, report Report) {
+func log(l *slog.Logger, limit *loglimit.Limit, report Report) {
 	r, ok := report.(BrokerTrouble)
 	if !ok {
 		return

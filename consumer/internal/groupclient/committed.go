@@ -16,6 +16,7 @@ import (
 	"github.com/assignkit/assignkit/internal/group/wire"
 	"github.com/assignkit/assignkit/internal/kafka/conn"
 	"github.com/assignkit/assignkit/internal/kafka/transport"
+	"github.com/assignkit/assignkit/internal/loglimit"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -196,7 +197,7 @@ func advise(err error, group string) error {
 type offsetConn struct {
 	client  *Client
 	stable  bool // requests set RequireStable, to wait for open transactions
-	retries wait.LogLimit
+	retries loglimit.Limit
 	needed  atomic.Bool   // a request has needed a connection
 	turn    chan struct{} // a lock that guards the fields below
 	conn    socket        // the connection to the coordinator, if one is open

@@ -28,6 +28,7 @@ import (
 	"github.com/assignkit/assignkit/internal/host/describe"
 	"github.com/assignkit/assignkit/internal/host/diagnose"
 	"github.com/assignkit/assignkit/internal/host/edit"
+	"github.com/assignkit/assignkit/internal/loglimit"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -68,7 +69,7 @@ type Options struct {
 
 	Events
 
-	failures *wait.LogLimit
+	failures *loglimit.Limit
 }
 
 // Events are the notifications that a [Planner] sends. They must not block.
@@ -104,7 +105,7 @@ var errNoLoad = errors.New("consumer: no assignor used load when the member was 
 
 // New returns a planner that stops measuring signals when ctx is done.
 func New(ctx context.Context, opts Options) *Planner {
-	opts.failures = &wait.LogLimit{}
+	opts.failures = &loglimit.Limit{}
 	log := func() *slog.Logger { return opts.Log }
 	p := &Planner{
 		opts: &opts, byName: map[string]*hosted{}, hooks: &host.Queue{Timeout: HookTimeout, Log: log},

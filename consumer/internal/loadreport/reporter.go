@@ -19,6 +19,7 @@ import (
 	"github.com/assignkit/assignkit/consumer/internal/wait"
 	"github.com/assignkit/assignkit/internal/group/workload"
 	"github.com/assignkit/assignkit/internal/kafka/transport"
+	"github.com/assignkit/assignkit/internal/loglimit"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -71,7 +72,7 @@ type Reporter struct {
 	turn     turn
 	newest   workload.Report // the last report that was stored
 	failing  bool
-	warnings wait.LogLimit
+	warnings loglimit.Limit
 }
 
 // A history is what a reporter knows about an owned partition.

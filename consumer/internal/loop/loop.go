@@ -30,6 +30,7 @@ import (
 	"github.com/assignkit/assignkit/consumer/internal/wait"
 	"github.com/assignkit/assignkit/internal/group/membership"
 	"github.com/assignkit/assignkit/internal/group/wire"
+	"github.com/assignkit/assignkit/internal/loglimit"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -139,8 +140,8 @@ type Loop struct {
 	rebalances     rebalances
 	outage         outage
 	refusals       refusals
-	unexpected     wait.LogLimit
-	ignored        wait.LogLimit
+	unexpected     loglimit.Limit
+	ignored        loglimit.Limit
 }
 
 // New returns a loop that is not running yet. Functions passed to Post do not

@@ -13,8 +13,8 @@ import (
 	"github.com/assignkit/assignkit/consumer/internal/commitguard"
 	"github.com/assignkit/assignkit/consumer/internal/groupclient"
 	"github.com/assignkit/assignkit/consumer/internal/topics"
-	"github.com/assignkit/assignkit/consumer/internal/wait"
 	"github.com/assignkit/assignkit/internal/group/wire"
+	"github.com/assignkit/assignkit/internal/loglimit"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -72,7 +72,7 @@ type Options struct {
 // skipped.
 type Tracker struct {
 	opts     Options
-	failures wait.LogLimit
+	failures loglimit.Limit
 
 	mu           sync.Mutex
 	topics       map[string]*topic

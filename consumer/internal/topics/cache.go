@@ -31,6 +31,7 @@ import (
 	"github.com/assignkit/assignkit/consumer/internal/metadata"
 	"github.com/assignkit/assignkit/consumer/internal/wait"
 	"github.com/assignkit/assignkit/internal/kafka/conn"
+	"github.com/assignkit/assignkit/internal/loglimit"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -57,7 +58,7 @@ func (t *Topic) replaces(was *Topic) bool { return was.ID != (ID{}) && was.ID !=
 type Cache struct {
 	client   *client
 	soon     wait.Signal // asks the watcher for a refresh
-	failures wait.LogLimit
+	failures loglimit.Limit
 
 	mu      sync.Mutex // guards the cache and its watcher's state
 	known   map[string]Topic

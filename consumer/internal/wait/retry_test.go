@@ -1,11 +1,8 @@
 package wait
 
 import (
-	"slices"
 	"testing"
 	"time"
-
-	"github.com/assignkit/assignkit/internal/testkit/tune"
 )
 
 func TestBackoffDoublesWithJitter(t *testing.T) {
@@ -22,19 +19,4 @@ func TestBackoffDoublesWithJitter(t *testing.T) {
 			t.Errorf("retry %d has no jitter", n)
 		}
 	}
-}
-
-func TestLogLimitCountsWhatItOmits(t *testing.T) {
-	tune.Bubble(t, func(t *testing.T) {
-		var l LogLimit
-		for i := range 25 {
-			if attrs, ok := l.Allow(); ok != (i < 10) || attrs != nil {
-				t.Errorf("message %d: got %v and %v", i, attrs, ok)
-			}
-		}
-		time.Sleep(time.Minute)
-		if attrs, ok := l.Allow(); !ok || !slices.Equal(attrs, []any{"omitted", 15}) {
-			t.Errorf("after a minute: got %v and %v", attrs, ok)
-		}
-	})
 }

@@ -30,6 +30,7 @@ import (
 	"github.com/assignkit/assignkit/consumer/internal/partition"
 	"github.com/assignkit/assignkit/consumer/internal/saramahost/resume"
 	"github.com/assignkit/assignkit/consumer/internal/wait"
+	"github.com/assignkit/assignkit/internal/loglimit"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -68,7 +69,7 @@ type Sessions struct {
 	changed  wait.Signal
 	refusals refusals  // nil until Consume first waits for the member
 	early    []outcome // of the requests until then
-	logLimit wait.LogLimit
+	logLimit loglimit.Limit
 	evidence resume.Evidence
 
 	quit, began, restarted atomic.Bool
