@@ -44,7 +44,7 @@ func TestStickyIsExactForEveryShape(t *testing.T) {
 
 		result := runShape(t, shape)
 
-		if got, want := len(result.Steps), len(Phases)-1; got != want {
+		if got, want := len(result.Steps), len(phases)-1; got != want {
 			t.Fatalf(`steps = %d, want %d: one for each phase but "arbitrary"`, got, want)
 		}
 		partitions := 0

@@ -62,9 +62,9 @@ func (s Shape) String() string {
 	return name
 }
 
-// Phases lists the starting states for an assignment, in order. See
+// phases lists the starting states for an assignment, in order. See
 // [Shape.Group].
-var Phases = []string{"fresh", "stable", "join", "join-many", "leave", "leave-many", "growth", "arbitrary"}
+var phases = []string{"fresh", "stable", "join", "join-many", "leave", "leave-many", "growth", "arbitrary"}
 
 // Group returns a group of this shape in the given phase:
 //
@@ -85,8 +85,8 @@ func (s Shape) Group(ctx context.Context, phase string, assignor strategy.Assign
 	case "arbitrary":
 		return arbitrary(fresh, s.Seed)
 	}
-	if !slices.Contains(Phases, phase) {
-		return nil, fmt.Errorf("bench: unknown phase %q; choose from %v", phase, Phases)
+	if !slices.Contains(phases, phase) {
+		return nil, fmt.Errorf("bench: unknown phase %q; choose from %v", phase, phases)
 	}
 
 	// The other phases start from the assignor's own result.
@@ -129,7 +129,7 @@ func (s Shape) Workload() Workload {
 			// The first phase is the initial group, and the last is
 			// "arbitrary". Track the members, so that only present ones leave.
 			members := slices.Clone(group.Members)
-			for _, phase := range Phases[1 : len(Phases)-1] {
+			for _, phase := range phases[1 : len(phases)-1] {
 				current := strategy.Group{Topics: group.Topics, Members: members}
 				change := generator.change(phase, &current)
 				members = applyMembership(members, change)

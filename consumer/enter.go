@@ -104,12 +104,12 @@ func enterInline(s *sink, offset int64, f func() error) (err error) {
 	// Recover runs first, so that failIfExited does not take a panic for
 	// Goexit.
 	defer s.failIfExited(offset, &err)
-	defer strategy.Recover(&err)
+	defer guard.Recover(&err)
 	return f()
 }
 
 func enterInterceptor(i sarama.ConsumerInterceptor, m *sarama.ConsumerMessage) (err error) {
-	defer strategy.Recover(&err)
+	defer guard.Recover(&err)
 	i.OnConsume(m)
 	return nil
 }

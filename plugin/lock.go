@@ -10,10 +10,6 @@ import (
 // DefaultLock is the default name of the lock file, "assignors.lock".
 const DefaultLock = pluginfile.DefaultLock
 
-// ProtocolVersion is the version of the host-plugin protocol that this package
-// implements, which is 1.
-const ProtocolVersion = pluginfile.ProtocolVersion
-
 // A Lock is the content of a new lock file, which lists the plugins that may
 // run. To change an existing file, use "assignctl plugin lock".
 type Lock struct {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/assignkit/assignkit/internal/call"
 	"github.com/assignkit/assignkit/internal/group/protocol"
+	"github.com/assignkit/assignkit/internal/guard"
 	"github.com/assignkit/assignkit/internal/host/describe"
 	"github.com/assignkit/assignkit/internal/partitionlist"
 	"github.com/assignkit/assignkit/strategy"
@@ -15,7 +16,7 @@ import (
 // round, as draining members. gone holds all that the change has removed.
 func (r *runner) beginDrain(applied *change, gone []strategy.Member) (err error) {
 	// Assignor methods such as Name run unguarded, and may panic.
-	defer strategy.Recover(&err)
+	defer guard.Recover(&err)
 	current := r.state
 	drains := !current.noDrain || r.rollout != nil // only members that drain have revisions
 	if len(applied.stop) == 0 || r.played || !drains || !current.handsOver(r.assignor) {

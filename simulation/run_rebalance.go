@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"sync/atomic"
 
+	"github.com/assignkit/assignkit/internal/guard"
 	"github.com/assignkit/assignkit/internal/host/preview"
 	"github.com/assignkit/assignkit/internal/host/round"
 	"github.com/assignkit/assignkit/internal/partitionlist"
@@ -17,7 +18,7 @@ const maxGradualRounds = 1000
 // rebalance runs rounds until no member has a reason to rejoin.
 func (r *runner) rebalance(ctx context.Context, step *Step) (err error) {
 	// Assignor methods such as Name run unguarded, and may panic.
-	defer strategy.Recover(&err)
+	defer guard.Recover(&err)
 	if r.hooks == nil {
 		r.startHooks()
 	}

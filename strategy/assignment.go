@@ -97,10 +97,8 @@ const (
 	ReasonDraining Reason = "draining"
 )
 
-// Reasons returns all reasons, sorted.
-func Reasons() []Reason {
-	return []Reason{ReasonDraining, ReasonIneligible, ReasonLimit, ReasonWithheld}
-}
+// knownReasons lists all reasons, sorted.
+var knownReasons = []Reason{ReasonDraining, ReasonIneligible, ReasonLimit, ReasonWithheld}
 
 // Count returns the number of partitions assigned to member.
 func (a *Assignment) Count(member string) int { return Count(a.Members[member]) }

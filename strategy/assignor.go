@@ -157,10 +157,8 @@ func (e *PanicError) Unwrap() error {
 	return err
 }
 
-// Recover recovers from a panic and stores it in *err as a [*PanicError]. Defer
-// it in code that calls an assignor, so that a panic does not crash the
-// process.
-func Recover(err *error) {
+// recoverPanic, when deferred, stores a panic in *err as a [*PanicError].
+func recoverPanic(err *error) {
 	if v := recover(); v != nil {
 		*err = &PanicError{Value: v, Stack: debug.Stack()}
 	}

@@ -78,7 +78,7 @@ func ConstraintsOf(ctx context.Context, assignor Assignor, table *Table) (Constr
 // or nil if it states none. That can take a call for each subscriber of each
 // partition, so callers that need the problem do not use [ConstraintsOf].
 func constrainedProblem(ctx context.Context, assignor Assignor, table *Table) (_ *weighted.Problem, err error) {
-	defer Recover(&err)
+	defer recoverPanic(&err)
 
 	constrainer := ConstrainerOf(assignor)
 	if constrainer == nil {

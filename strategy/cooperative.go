@@ -248,13 +248,21 @@ type cooperativeWrapper struct{ declaration }
 
 func (cooperativeWrapper) Protocol() Protocol { return ProtocolCooperative }
 
+// Assign calls the wrapper once, and a second time if the result is invalid.
+//
+// In the first call, the cooperative assignor inside withholds as usual. The
+// wrapper may depend on seeing the withheld partitions, so Assign returns a
+// valid result unchanged. But a wrapper that changes owners may give a
+// partition to a new member while the old member still owns it. A wrapper that
+// rebuilds the assignment may also drop the withheld partitions, so the first
+// result cannot be repaired. The second call therefore tells the assignor
+// inside to withhold nothing, and Assign withholds from the complete result.
 func (w cooperativeWrapper) Assign(ctx context.Context, group *Group) (Assignment, error) {
 	table, err := Tabulate(group)
 	if err != nil {
 		return Assignment{}, err
 	}
 
-	// A wrapper may rely on seeing what is withheld, so a valid result stands.
 	assignment, err := w.Assignor.Assign(ctx, group)
 	if err != nil || withholdsLater(ctx) || table.Validate(&assignment, ProtocolCooperative) == nil {
 		return assignment, err

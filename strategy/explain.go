@@ -33,7 +33,7 @@ type Explainer interface {
 func Explain(
 	ctx context.Context, assignor Assignor, g *Group, answer *Assignment, of TopicPartition,
 ) (explanation Explanation, err error) {
-	defer Recover(&err)
+	defer recoverPanic(&err)
 
 	table, err := Tabulate(g)
 	if err != nil {

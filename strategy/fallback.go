@@ -334,7 +334,7 @@ func await[T any](ctx context.Context, f func() (T, error)) (T, error) {
 		// This error remains if the call ends in runtime.Goexit.
 		r := result{err: errors.New("the assignor exited its goroutine without returning")}
 		defer func() { done <- r }()
-		defer Recover(&r.err)
+		defer recoverPanic(&r.err)
 		r.value, r.err = f()
 	}()
 

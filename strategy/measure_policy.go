@@ -45,7 +45,7 @@ type PolicyMetrics struct {
 // the assignor that made the assignment. It asks the assignor for its
 // [Constraints] and its [Balance]. A panic is returned as an error.
 func (t *Table) MeasureFor(ctx context.Context, assignor Assignor, answer *Assignment) (metrics Metrics, err error) {
-	defer Recover(&err)
+	defer recoverPanic(&err)
 
 	answer = cmp.Or(answer, &Assignment{})
 	metrics, err = t.Measure(answer)

@@ -345,7 +345,7 @@ func (v *validator) unassigned() {
 
 		if entry.Reason == "" {
 			v.report(RuleReason, "", entry.Topic, entry.Partition, "is in Unassigned without a Reason (choose from %v)",
-				Reasons())
+				knownReasons)
 			continue
 		}
 		if problem := v.checkReason(entry, topic, number); problem != "" {
@@ -376,7 +376,7 @@ func (v *validator) checkReason(entry *Unassigned, topic, number int32) string {
 	case ReasonWithheld:
 		return v.checkWithheld(entry, topic, number)
 	}
-	return fmt.Sprintf("unknown reason; choose from %v", Reasons())
+	return fmt.Sprintf("unknown reason; choose from %v", knownReasons)
 }
 
 // subscriberCounts counts one topic's subscribers. The field "live" counts the

@@ -362,8 +362,8 @@ func TestManyViolationsHideNoRule(t *testing.T) {
 }
 
 func TestReasonsAreSorted(t *testing.T) {
-	if got := Reasons(); !slices.IsSorted(got) {
-		t.Errorf("Reasons = %v, want them sorted", got)
+	if !slices.IsSorted(knownReasons) {
+		t.Errorf("knownReasons = %v, want them sorted", knownReasons)
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	"github.com/assignkit/assignkit/consumer"
+	"github.com/assignkit/assignkit/internal/guard"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -79,7 +80,7 @@ func skips(err error) bool {
 }
 
 func call[T any](decode func([]byte) (T, error), b []byte) (v T, err error) {
-	defer strategy.Recover(&err)
+	defer guard.Recover(&err)
 	return decode(b)
 }
 

@@ -6,6 +6,7 @@ package guard
 import (
 	"context"
 	"errors"
+	"runtime/debug"
 
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -13,13 +14,20 @@ import (
 // ErrExited is the error of code that called runtime.Goexit, as t.FailNow does.
 var ErrExited = errors.New("the function exited its goroutine without returning")
 
+// Recover, when deferred, stores a panic in *err as a [*strategy.PanicError].
+func Recover(err *error) {
+	if v := recover(); v != nil {
+		*err = &strategy.PanicError{Value: v, Stack: debug.Stack()}
+	}
+}
+
 // Call returns f's error, its panic as a [*strategy.PanicError], or [ErrExited].
 // It runs f on a goroutine of its own, and waits for it.
 func Call(f func() error) error {
 	err, done := ErrExited, make(chan struct{})
 	go func() {
 		defer close(done)
-		defer strategy.Recover(&err)
+		defer Recover(&err)
 		err = f()
 	}()
 	<-done
@@ -36,7 +44,7 @@ func Await[T any](ctx context.Context, f func() (T, error)) (T, error) {
 	go func() {
 		r := result{err: ErrExited}
 		defer func() { done <- r }()
-		defer strategy.Recover(&r.err)
+		defer Recover(&r.err)
 		r.value, r.err = f()
 	}()
 	select {

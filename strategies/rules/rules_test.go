@@ -322,7 +322,9 @@ func render(g *strategy.Group, a *strategy.Assignment) string {
 		parts = append(parts, fmt.Sprint(m.ID, list))
 	}
 
-	for _, reason := range strategy.Reasons() {
+	for _, reason := range []strategy.Reason{
+		strategy.ReasonDraining, strategy.ReasonIneligible, strategy.ReasonLimit, strategy.ReasonWithheld,
+	} {
 		list := []int32{}
 		for _, u := range a.Unassigned {
 			if u.Reason == reason {

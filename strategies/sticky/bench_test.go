@@ -21,7 +21,7 @@ func BenchmarkAssign(b *testing.B) {
 	}
 
 	for _, s := range shapes {
-		for _, phase := range bench.Phases {
+		for _, phase := range phases {
 			b.Run(s.String()+"/step="+phase, func(b *testing.B) {
 				g, err := s.Group(b.Context(), phase, sticky.Assignor{})
 				if err != nil {
@@ -70,7 +70,7 @@ func BenchmarkCooperative(b *testing.B) {
 // rebalance, with both the eager and the cooperative protocol.
 func BenchmarkGrid(b *testing.B) {
 	for _, s := range bench.Grid() {
-		for _, phase := range bench.Phases[:len(bench.Phases)-1] {
+		for _, phase := range phases[:len(phases)-1] {
 			g, err := s.Group(b.Context(), phase, sticky.Assignor{})
 			if err != nil {
 				b.Fatal(err)
@@ -89,3 +89,6 @@ func BenchmarkGrid(b *testing.B) {
 		}
 	}
 }
+
+// phases lists the phases of [bench.Shape.Group].
+var phases = []string{"fresh", "stable", "join", "join-many", "leave", "leave-many", "growth", "arbitrary"}

@@ -3,6 +3,7 @@ package report
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -221,7 +222,7 @@ func whyUnassigned(s *simulation.Step) string {
 	}
 	delete(counts, strategy.ReasonWithheld)
 	var parts []string
-	for _, reason := range append(strategy.Reasons(), noSubscriber) {
+	for _, reason := range slices.Sorted(maps.Keys(counts)) {
 		switch n := counts[reason]; {
 		case n == unassigned(s):
 			return string(reason)

@@ -2,6 +2,7 @@ package diagnose
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -71,10 +72,8 @@ func (u Unassigned) Warning() string {
 	}
 
 	var reasons []string
-	for _, reason := range strategy.Reasons() {
-		if n := u.Reasons[reason]; n > 0 {
-			reasons = append(reasons, fmt.Sprintf("%d %s", n, reason))
-		}
+	for _, reason := range slices.Sorted(maps.Keys(u.Reasons)) {
+		reasons = append(reasons, fmt.Sprintf("%d %s", u.Reasons[reason], reason))
 	}
 
 	text := fmt.Sprintf("partitions without an owner (%s): %s", strings.Join(reasons, ", "), u.names())

@@ -16,6 +16,7 @@ import (
 	goplugin "github.com/hashicorp/go-plugin"
 	"google.golang.org/grpc"
 
+	"github.com/assignkit/assignkit/internal/guard"
 	"github.com/assignkit/assignkit/plugin/internal/logs"
 	"github.com/assignkit/assignkit/plugin/internal/wire"
 	pluginproto "github.com/assignkit/assignkit/plugin/proto"
@@ -93,7 +94,7 @@ func exitWithHost(stdin io.Reader, assignor strategy.Assignor) {
 				slog.Error("closing the assignor failed", "error", err)
 			}
 		}()
-		defer strategy.Recover(&err)
+		defer guard.Recover(&err)
 		err = strategy.Close(assignor)
 	}()
 

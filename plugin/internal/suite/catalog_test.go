@@ -78,7 +78,7 @@ func anEntry(name string) plugin.Locked {
 	return plugin.Locked{
 		Name:      name,
 		Version:   "1.4.0",
-		Protocol:  plugin.ProtocolVersion,
+		Protocol:  pluginfile.ProtocolVersion,
 		Assignor:  "team-" + name,
 		Rebalance: "eager",
 		SHA256:    map[string]string{pluginfile.Platform(): strings.Repeat("a", 64)},

@@ -30,8 +30,8 @@ func TestDescribe(t *testing.T) {
 		t.Errorf("Name, Assignor, Version = %q, %q, %q, want sticky, sticky, 0.0.0",
 			got.Name, got.Assignor, got.Version)
 	}
-	if got.Protocol != plugin.ProtocolVersion || got.Rebalance != "eager" {
-		t.Errorf("Protocol, Rebalance = %d, %q, want %d, eager", got.Protocol, got.Rebalance, plugin.ProtocolVersion)
+	if got.Protocol != pluginfile.ProtocolVersion || got.Rebalance != "eager" {
+		t.Errorf("Protocol, Rebalance = %d, %q, want %d, eager", got.Protocol, got.Rebalance, pluginfile.ProtocolVersion)
 	}
 	if got.SHA256[pluginfile.Platform()] != sum || len(got.SHA256) != 1 {
 		t.Errorf("SHA256 = %v, want only %s for %s", got.SHA256, sum, pluginfile.Platform())

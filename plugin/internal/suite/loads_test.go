@@ -33,7 +33,7 @@ func lockedPlugins(t testing.TB, plugins int) (cfg plugin.Config, names []string
 		name := fmt.Sprintf("p%d", i)
 		plugintest.Install(t, dir, name)
 		lock.Add(plugin.Locked{
-			Name: name, Version: "1.0.0", Protocol: plugin.ProtocolVersion,
+			Name: name, Version: "1.0.0", Protocol: pluginfile.ProtocolVersion,
 			Assignor: "sticky", Rebalance: strategy.ProtocolEager.String(),
 			SHA256: map[string]string{pluginfile.Platform(): strings.Repeat("0", 64)},
 		})

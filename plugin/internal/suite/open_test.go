@@ -42,7 +42,7 @@ func TestCommonMistakesNameTheRemedy(t *testing.T) {
 	dir := t.TempDir()
 	lock := &plugin.Lock{}
 	lock.Add(plugin.Locked{
-		Name: "team", Version: "1.0.0", Protocol: plugin.ProtocolVersion, Assignor: "team", Rebalance: "eager",
+		Name: "team", Version: "1.0.0", Protocol: pluginfile.ProtocolVersion, Assignor: "team", Rebalance: "eager",
 		SHA256: map[string]string{pluginfile.Platform(): strings.Repeat("0", 64)},
 	})
 	path := filepath.Join(dir, plugin.DefaultLock)

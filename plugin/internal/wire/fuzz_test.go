@@ -104,7 +104,7 @@ func checkStructure(t *testing.T, table *strategy.Table, a *strategy.Assignment)
 		if !ok || u.Partition < 0 || u.Partition >= table.Group.Topics[topic].Partitions {
 			t.Fatalf("Unassigned has %v, want a partition of the group", u)
 		}
-		if !slices.Contains(strategy.Reasons(), u.Reason) {
+		if !slices.Contains(allReasons, u.Reason) {
 			t.Fatalf("Unassigned has %v, want a known reason", u)
 		}
 		isFor := func(m strategy.Member) bool { return m.ID == u.For }

@@ -160,7 +160,7 @@ func answer(t *rapid.T, table *strategy.Table) strategy.Assignment {
 
 		p := table.Name(i)
 		u := strategy.Unassigned{
-			Topic: p.Topic, Partition: p.Partition, Reason: rapid.SampledFrom(strategy.Reasons()).Draw(t, "reason"),
+			Topic: p.Topic, Partition: p.Partition, Reason: rapid.SampledFrom(allReasons).Draw(t, "reason"),
 			Intended: rapid.Bool().Draw(t, "intended"),
 		}
 		if len(members) > 0 && rapid.Bool().Draw(t, "promised") {
@@ -185,4 +185,8 @@ func answer(t *rapid.T, table *strategy.Table) strategy.Assignment {
 		}
 	}
 	return a
+}
+
+var allReasons = []strategy.Reason{
+	strategy.ReasonDraining, strategy.ReasonIneligible, strategy.ReasonLimit, strategy.ReasonWithheld,
 }
