@@ -143,6 +143,7 @@ linters:
             - "${config-path}/internal/pluginerr/**"
             - "${config-path}/internal/stats/**"
             - "${config-path}/internal/suggest/**"
+            - "${config-path}/internal/task/**"
             - "${config-path}/internal/words/**"
             - "!$test"
           deny:

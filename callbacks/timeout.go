@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/assignkit/assignkit/internal/guard"
+	"github.com/assignkit/assignkit/internal/task"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -158,27 +159,18 @@ func (t *timeout) run(ctx context.Context, f func(ctx context.Context, late bool
 	defer cancel()
 
 	// f runs even after the limit has expired, so that the callback sees every
-	// event. The buffer lets the goroutine end if nobody reads the result.
+	// event.
 	previous, done := t.enqueue()
-	result := make(chan error, 1)
-	go func() {
+	call := task.Start(errExited, func() (any, error) {
 		defer close(done)
 		if previous != nil {
 			<-previous
 		}
 		late := ctx.Err() != nil
-		result <- protect(func() error { return f(ctx, late) })
-	}()
-
-	select {
-	case err := <-result:
-		return true, err
-	case <-ctx.Done():
-	}
-	select {
-	case err := <-result: // prefer the result if both are ready
-		return true, err
-	default:
+		return nil, protect(func() error { return f(ctx, late) })
+	})
+	if call.Wait(ctx.Done()) {
+		return true, call.Err
 	}
 
 	// Report whether f has not even started, as the fault then lies with an

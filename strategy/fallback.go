@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/assignkit/assignkit/internal/call"
+	"github.com/assignkit/assignkit/internal/task"
 )
 
 // Cause says why an assignor's result was not used.
@@ -320,31 +321,23 @@ func (f *FallbackAssignor) runAssignor(
 	return result.answer, "", nil
 }
 
-// await calls an assignor's code on a separate goroutine, which it abandons
-// once ctx is done. A panic is returned as an error.
-func await[T any](ctx context.Context, f func() (T, error)) (T, error) {
-	type result struct {
-		value T
-		err   error
-	}
+// errExited is the error of an assignor that called runtime.Goexit.
+var errExited = errors.New("the assignor exited its goroutine without returning")
 
-	// The buffer lets an abandoned goroutine finish.
-	done := make(chan result, 1)
-	go func() {
-		// This error remains if the call ends in runtime.Goexit.
-		r := result{err: errors.New("the assignor exited its goroutine without returning")}
-		defer func() { done <- r }()
-		defer recoverPanic(&r.err)
-		r.value, r.err = f()
-	}()
-
-	select {
-	case r := <-done:
-		return r.value, r.err
-	case <-ctx.Done():
-		var none T
+// await calls an assignor's code on a separate goroutine, and returns a panic
+// as an error. An assignor that ignores ctx would otherwise block the
+// rebalance, so await stops waiting once ctx is done, and returns
+// [ErrUnanswered]. The goroutine then keeps running, so f must not write to
+// memory that the caller still uses.
+func await[T any](ctx context.Context, f func() (T, error)) (none T, _ error) {
+	t := task.Start(errExited, func() (_ T, err error) {
+		defer recoverPanic(&err)
+		return f()
+	})
+	if !t.Wait(ctx.Done()) {
 		return none, fmt.Errorf("%w: %w", ErrUnanswered, ctx.Err())
 	}
+	return t.Value, t.Err
 }
 
 // timeout returns the next assignor's time limit, given the number of assignors

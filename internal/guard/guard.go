@@ -8,6 +8,7 @@ import (
 	"errors"
 	"runtime/debug"
 
+	"github.com/assignkit/assignkit/internal/task"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -24,34 +25,18 @@ func Recover(err *error) {
 // Call returns f's error, its panic as a [*strategy.PanicError], or [ErrExited].
 // It runs f on a goroutine of its own, and waits for it.
 func Call(f func() error) error {
-	err, done := ErrExited, make(chan struct{})
-	go func() {
-		defer close(done)
-		defer Recover(&err)
-		err = f()
-	}()
-	<-done
+	_, err := Await(context.Background(), func() (any, error) { return nil, f() })
 	return err
 }
 
 // Await is like [Call], but abandons f's goroutine once ctx is done.
-func Await[T any](ctx context.Context, f func() (T, error)) (T, error) {
-	type result struct {
-		value T
-		err   error
-	}
-	done := make(chan result, 1)
-	go func() {
-		r := result{err: ErrExited}
-		defer func() { done <- r }()
-		defer Recover(&r.err)
-		r.value, r.err = f()
-	}()
-	select {
-	case r := <-done:
-		return r.value, r.err
-	case <-ctx.Done():
-		var none T
+func Await[T any](ctx context.Context, f func() (T, error)) (none T, _ error) {
+	t := task.Start(ErrExited, func() (_ T, err error) {
+		defer Recover(&err)
+		return f()
+	})
+	if !t.Wait(ctx.Done()) {
 		return none, ctx.Err()
 	}
+	return t.Value, t.Err
 }

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/assignkit/assignkit/internal/call"
+	"github.com/assignkit/assignkit/internal/task"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -255,21 +256,18 @@ func (c *checker) callWithTimeout(what string, f func() error) error {
 	return err
 }
 
-// await runs f in a goroutine, and returns its error or its panic. After the
-// given time, it returns an error that wraps errHang.
+// await runs f in a goroutine, and returns its error or its panic. If f has not
+// returned after the given time, or calls runtime.Goexit, await returns an
+// error that wraps errHang.
 func await(patience time.Duration, f func() error) error {
-	// The buffer lets the goroutine end even if f returns after the timeout.
-	done := make(chan error, 1)
-	go func() { done <- guard(f) }()
+	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	defer cancel()
 
-	timer := time.NewTimer(patience)
-	defer timer.Stop()
-	select {
-	case err := <-done:
-		return err
-	case <-timer.C:
-		return fmt.Errorf("%w within %v; %s", errHang, patience, fixPatience)
+	hang := fmt.Errorf("%w within %v; %s", errHang, patience, fixPatience)
+	if t := task.Start(hang, func() (any, error) { return nil, guard(f) }); t.Wait(ctx.Done()) {
+		return t.Err
 	}
+	return hang
 }
 
 // noteAssignTimeout records that Assign timed out, unless another call did so

@@ -340,18 +340,12 @@ func (h *Hooks) notify(ctx context.Context, own *member) error {
 // member goes on too. If ctx ends first, call abandons the hook's goroutine and
 // returns ctx's error.
 func (h *Hooks) call(ctx context.Context, name, operation string, hook func() error) error {
-	stop := guard.Watch(ctx, name) // tells the user of a slow call
-	defer stop()
-
-	done := make(chan error, 1)
-	go func() { done <- guard.Call(hook) }()
-	select {
-	case err := <-done:
-		h.doubt(ctx, name, operation, err)
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
+	// The hook's failure is the call's value, so err can only come from ctx.
+	failure, err := guard.AwaitWatched(ctx, name, func() (error, error) { return guard.Call(hook), nil })
+	if err == nil {
+		h.doubt(ctx, name, operation, failure)
 	}
+	return err
 }
 
 // warn logs the first failure of each operation.

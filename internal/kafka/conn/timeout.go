@@ -5,11 +5,14 @@ package conn
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/assignkit/assignkit/internal/task"
 )
 
 // ErrSilent is the error of a connection on which nothing arrived in time.
@@ -78,27 +81,14 @@ func SetGrace(d time.Duration) { grace.Store(int64(d)) }
 // [ErrCut]. This is needed because Sarama sleeps for the broker's whole
 // throttle time, and cannot be interrupted. An abandoned function keeps
 // running, so it must not write to memory that the caller reuses.
-func Within[T any](gone <-chan struct{}, send func() (T, error)) (answer T, err error) {
-	type result struct {
-		answer T
-		err    error
+func Within[T any](gone <-chan struct{}, send func() (T, error)) (none T, _ error) {
+	request := task.Start(ErrCut, send)
+	if !request.Wait(gone) {
+		ctx, cancel := context.WithTimeout(context.Background(), cmp.Or(time.Duration(grace.Load()), defaultGrace))
+		defer cancel()
+		if !request.Wait(ctx.Done()) {
+			return none, ErrCut
+		}
 	}
-	done := make(chan result, 1)
-	go func() {
-		answer, err := send()
-		done <- result{answer, err}
-	}()
-
-	select {
-	case r := <-done:
-		return r.answer, r.err
-	case <-gone:
-	}
-
-	select {
-	case r := <-done:
-		return r.answer, r.err
-	case <-time.After(cmp.Or(time.Duration(grace.Load()), defaultGrace)):
-		return answer, ErrCut
-	}
+	return request.Value, request.Err
 }

@@ -31,7 +31,8 @@ func TestDescribe(t *testing.T) {
 			got.Name, got.Assignor, got.Version)
 	}
 	if got.Protocol != pluginfile.ProtocolVersion || got.Rebalance != "eager" {
-		t.Errorf("Protocol, Rebalance = %d, %q, want %d, eager", got.Protocol, got.Rebalance, pluginfile.ProtocolVersion)
+		t.Errorf("Protocol, Rebalance = %d, %q, want %d, eager",
+			got.Protocol, got.Rebalance, pluginfile.ProtocolVersion)
 	}
 	if got.SHA256[pluginfile.Platform()] != sum || len(got.SHA256) != 1 {
 		t.Errorf("SHA256 = %v, want only %s for %s", got.SHA256, sum, pluginfile.Platform())
