@@ -79,11 +79,6 @@ func groupLine(e Event) logLine {
 		return l.withError(e.Err)
 	case CallbackBlocked:
 		return line(slog.LevelWarn, "callback blocks the group", "callback", e.Callback, "for", e.For, "left", e.Left)
-	case SignalTrouble:
-		return troubleLine(e.Err, "measuring a signal failed", "measuring a signal recovered", "signal", e.Signal)
-	case SignalMissing:
-		return line(slog.LevelWarn, "assigning without a signal", "generation", e.Generation, "signal", e.Signal,
-			"topics", len(e.Topics), "partial_topics", len(e.Partly), "members", len(e.Members)).withError(e.Err)
 	case SentinelTrouble:
 		return troubleLine(e.Err, "the member is not guarded by a sentinel",
 			"the member is guarded by a sentinel again")

@@ -17,11 +17,13 @@ import (
 	"github.com/assignkit/assignkit/consumer/internal/leader"
 	"github.com/assignkit/assignkit/consumer/internal/loop"
 	"github.com/assignkit/assignkit/consumer/internal/partition"
+	"github.com/assignkit/assignkit/consumer/internal/readiness"
 	"github.com/assignkit/assignkit/consumer/internal/shutdown"
 	"github.com/assignkit/assignkit/consumer/internal/starts"
 	"github.com/assignkit/assignkit/consumer/internal/topics"
 	"github.com/assignkit/assignkit/internal/group/membership"
 	"github.com/assignkit/assignkit/internal/group/wire"
+	"github.com/assignkit/assignkit/internal/host"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -39,6 +41,7 @@ type member struct {
 	loop        *loop.Loop
 	topics      *topics.Watcher
 	starts      *starts.Tracker
+	assignors   *host.Member
 	planner     *leader.Planner
 	table       *partition.Table
 	committer   *commit.Committer
@@ -60,7 +63,7 @@ func (m *member) run(ctx context.Context) error {
 	//  1. closeLoop unblocks the goroutines that post to the event loop, as
 	//     close waits for some of them.
 	//  2. Release cancels handlers and callbacks, once nothing waits for them.
-	//  3. The load store closes once its users, the reporter and the planner,
+	//  3. The load store closes once its users, the reporter and the assignors,
 	//     have stopped.
 	//  4. close ends the observer's queue, so it follows every step that may
 	//     report an event.
@@ -131,9 +134,9 @@ func (m *member) run(ctx context.Context) error {
 	m.disconnect()
 	watchers.Wait()
 
-	// Close waits for the planner's dry runs, which only end with the watchers'
+	// Close waits for the assignors' dry runs, which only end with the watchers'
 	// context. So it follows unwatch.
-	m.planner.Close()
+	m.assignors.Close(shutdown.Grace)
 
 	// The workers get only a short grace period. So wait for them last, when
 	// the loop, the delivery and the fetcher can no longer block them.
@@ -154,7 +157,7 @@ func (m *member) run(ctx context.Context) error {
 }
 
 // startWatchers starts the member's background goroutines, which run until ctx
-// ends. It adds them to watchers, except for the planner's dry runs.
+// ends. It adds them to watchers, except for those of the assignors.
 func (m *member) startWatchers(ctx context.Context, watchers *sync.WaitGroup) {
 	watchers.Go(func() { m.topics.Run(ctx) })
 	watchers.Go(func() { m.watchdog.Run(ctx) })
@@ -164,8 +167,10 @@ func (m *member) startWatchers(ctx context.Context, watchers *sync.WaitGroup) {
 	watchers.Go(func() { m.loop.WatchNetwork(ctx, m.cfg.CloseTimeout/membership.LeaveShare, m.probeBrokers) })
 	watchers.Go(func() { m.prepareClose(ctx) })
 
-	m.planner.StartPlugins(ctx, watchers, &m.problems, func() { m.loop.TopicsChanged(false) })
-	m.planner.WatchPolicies(ctx)
+	m.assignors.Attach(ctx, host.Client{
+		Group: m.cfg.Group, Rebalance: m.loop.RejoinIfStable, Connect: m.planner.Connect, Describe: m.planner.Describe,
+	})
+	m.assignors.StartPlugins(ctx)
 
 	if m.cfg.Revision != "" {
 		watchers.Go(func() { m.watchTrial(ctx) })
@@ -184,9 +189,26 @@ func (m *member) runLoop(ctx context.Context, nudger *loop.Nudger) loop.Result {
 	}
 
 	return m.loop.Run(ctx, loop.Parts{
-		Machine: machine, Client: m.client, Topics: m.topics, Starts: m.starts, Planner: m.planner, Table: m.table,
-		Committer: m.committer, Assignments: m.assignments, Nudger: nudger,
+		Machine: machine, Client: m.client, Topics: m.topics, Starts: m.starts, Assignors: m.assignors,
+		Planner: m.planner, Table: m.table, Committer: m.committer, Assignments: m.assignments, Nudger: nudger,
 	})
+}
+
+// A pluginProblem is the readiness key of the assignor with this name.
+type pluginProblem string
+
+// notePluginProblem keeps the member from being ready while a plugin first
+// starts, and while the member would leave partitions unread as leader.
+func (m *member) notePluginProblem(assignor string, err error) {
+	switch key := pluginProblem(assignor); {
+	case err == nil:
+		m.problems.Clear(key)
+	case errors.Is(err, host.ErrStarting):
+		m.problems.Set(key, 0, fmt.Errorf("consumer: the plugin of assignor %s is starting", assignor))
+	default:
+		m.problems.Set(key, 0, fmt.Errorf("consumer: as leader, this member would leave partitions unread: "+
+			"a plugin cannot start: %w", readiness.Redact(err)))
+	}
 }
 
 // prepareClose lets the fetcher connect for its last requests while the member

@@ -138,7 +138,7 @@ func (r *rebalanceReporter) ownership(rebalance *loop.Rebalance) []any {
 // policy returns log attributes for the version of the member's policy. On the
 // leader, that is the version that computed the assignment.
 func (r *rebalanceReporter) policy(rebalance *loop.Rebalance) []any {
-	status := r.member.planner.Policy()
+	status := r.member.assignors.Policy()
 	switch {
 	case status == nil:
 		return nil

@@ -132,8 +132,8 @@ func (c *Consumer) Stats() Stats {
 	stats.Deploy = status.Succession.String()
 	stats.TrialFailed = status.FailedTrial
 	stats.Load = current.load.stats()
-	stats.Policy = (*PolicyStats)(current.planner.Policy())
-	stats.FailingSignals = current.planner.FailingSignals()
+	stats.Policy = (*PolicyStats)(current.assignors.Policy())
+	stats.FailingSignals = current.assignors.Collector().Failing()
 
 	failures := current.retriedFailures()
 	read := map[strategy.TopicPartition]bool{}

@@ -21,7 +21,6 @@ import (
 	"github.com/assignkit/assignkit/consumer/internal/topics"
 	"github.com/assignkit/assignkit/internal/group/handover"
 	"github.com/assignkit/assignkit/internal/group/membership"
-	"github.com/assignkit/assignkit/internal/group/rejoin"
 	"github.com/assignkit/assignkit/internal/group/workload"
 	"github.com/assignkit/assignkit/internal/host"
 	"github.com/assignkit/assignkit/internal/host/describe"
@@ -35,6 +34,9 @@ const (
 	gatherTime = 100 * time.Millisecond
 	// joinRefreshTime is how long a join waits for a metadata refresh.
 	joinRefreshTime = time.Second / 2
+	// hookTime bounds the wait for an assignor's hook. Other clients wait longer,
+	// because they get no user data between rebalances to fall back on.
+	hookTime = 2 * time.Second
 )
 
 // newMember builds a member without connecting to a broker. The caller holds
@@ -68,6 +70,7 @@ func newMember(ctx context.Context, c *Consumer, cfg *Config, deliver delivery, 
 	m.wireClient()
 	m.wireTopics()
 	m.wireMeter()
+	m.wireAssignors()
 	m.wirePlanner()
 	m.wirePartitions()
 	m.table.PauseAll(c.allPaused)
@@ -142,34 +145,41 @@ func (m *member) wireTopics() {
 	})
 }
 
+// wireAssignors creates the hosts of the assignors.
+func (m *member) wireAssignors() {
+	opts := host.Options{
+		Timeout: m.cfg.AssignTimeout, HookTimeout: hookTime, UserData: m.cfg.extension.UserData,
+		Signals: &m.cfg.Signals, Logger: m.cfg.Logger, Call: enterCode, Native: true,
+		Events: host.Events{
+			OnFailure:       func(f strategy.Failure) { m.notify(AssignorFailed{Failure: f}) },
+			OnMissingSignal: func(e host.MissingSignal) { m.notify(SignalMissing(e)) },
+			OnSignalTrouble: func(signal string, err error) { m.notify(SignalTrouble{Signal: signal, Err: err}) },
+			OnPluginProblem: m.notePluginProblem,
+			OnSupplier:      func() { m.loop.TopicsChanged(false) },
+		},
+	}
+	if store := m.load.store; store != nil {
+		opts.LoadReports = func(ctx context.Context) (workload.Reports, error) {
+			return store.ReadAll(ctx, m.assignors.Collector().SettledTopics())
+		}
+	}
+
+	m.assignors = host.NewMember(m.shutdown.Callbacks, m.cfg.Assignors, opts)
+	m.assignors.Collector().LimitWait(m.cfg.RebalanceTimeout) // heartbeats keep the session alive meanwhile
+}
+
 // wirePlanner creates the planner, which computes assignments while the member
 // leads the group.
 func (m *member) wirePlanner() {
 	opts := leader.Options{
-		Group: m.cfg.Group, Assignors: m.cfg.Assignors, AssignTimeout: m.cfg.AssignTimeout,
-		AssignorLogger: m.cfg.Logger, Signals: m.cfg.Signals, UserData: m.cfg.extension.UserData,
+		Group: m.cfg.Group, AssignTimeout: m.cfg.AssignTimeout, Signals: m.cfg.Signals, Member: m.assignors,
 		Sarama: m.conf, Topics: m.topics, Starts: m.starts, Client: m.client, Log: m.log,
-		Call: enterCode, SpecOf: specOf, RebalanceTimeout: m.cfg.RebalanceTimeout,
-		RebalanceIn: func(generation int32) host.Rebalance {
-			return func(cause rejoin.Cause, reason string) { m.loop.RejoinIfStable(generation, cause, reason) }
-		},
-		Events: leader.Events{
-			AssignorFailed: func(f strategy.Failure) { m.notify(AssignorFailed{Failure: f}) },
-			SignalMissing:  func(e host.MissingSignal) { m.observe(SignalMissing(e)) },
-			SignalTrouble:  func(signal string, err error) { m.observe(SignalTrouble{Signal: signal, Err: err}) },
-		},
+		Call: enterCode, SpecOf: specOf,
 	}
-
 	if h := m.cfg.HandOver; !h.Off {
 		opts.HandOver = &handover.Timing{After: h.After, Grace: h.Grace}
 	}
-	if store := m.load.store; store != nil {
-		opts.LoadReports = func(ctx context.Context) (workload.Reports, error) {
-			return store.ReadAll(ctx, m.planner.SettledTopics())
-		}
-	}
-
-	m.planner = leader.New(m.shutdown.Callbacks, opts)
+	m.planner = leader.New(opts)
 }
 
 // wirePartitions creates the table of partition workers, and points the
@@ -274,7 +284,7 @@ func (m *member) newMachine(nudgeAddr netip.AddrPort) (loop.Machine, error) {
 		Leave: cfg.CloseTimeout, Dial: m.conf.Net.DialTimeout,
 		Request:  min(m.conf.Net.ReadTimeout, cfg.RebalanceTimeout/3),
 		HandOver: !cfg.HandOver.Off, Prepares: m.preparer() != nil, Nudge: nudgeAddr, Gather: gatherTime,
-		RefreshWait: min(joinRefreshTime, beforeJoin), UserData: min(leader.HookTimeout, beforeJoin),
+		RefreshWait: min(joinRefreshTime, beforeJoin), UserData: min(hookTime, beforeJoin),
 	}
 
 	machine.SingleAttempt = cfg.dropIn.singleAttempt
@@ -311,13 +321,13 @@ func (m *member) newMachine(nudgeAddr netip.AddrPort) (loop.Machine, error) {
 	machine.Conversion = cfg.statedConversion()
 	machine.OwnAssignors = cfg.ownAssignors
 
-	for _, assignor := range cfg.Assignors {
+	for i, assignor := range cfg.Assignors {
 		offer := membership.Offer{
 			Name: assignor.Name(), Protocol: strategy.ProtocolOf(assignor), Raw: describe.IsRaw(assignor),
 		}
 		offer.Plain = leader.IsPlain(assignor)
 		offer.OwnSignals = len(cfg.Signals.Measure) > 0
-		offer.Policy = func() string { return m.planner.PolicyVersion(offer.Name) }
+		offer.Policy = m.assignors.Hosts[i].Watch().Reported
 		machine.Offers = append(machine.Offers, offer)
 	}
 	return membership.New(machine)

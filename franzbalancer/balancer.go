@@ -26,6 +26,7 @@
 package franzbalancer
 
 import (
+	"context"
 	"fmt"
 	"log/slog"
 	"sync"
@@ -57,8 +58,9 @@ type Options struct {
 	// [strategy.FallbackAssignor]. Keep it well below [kgo.SessionTimeout]:
 	// franz-go sends no heartbeats while the assignor runs.
 	Timeout time.Duration
-	// Logger logs each assignment, failed assignors and unassigned partitions.
-	// The default is the FallbackAssignor's logger, or else slog.Default().
+	// Logger logs each assignment and unassigned partitions. It also logs failed
+	// assignors, unless their FallbackAssignor has a logger. The default is that
+	// logger, or else slog.Default().
 	Logger *slog.Logger
 	// OnReport, if not nil, is called on the leader after each assignment. The
 	// rebalance waits until OnReport returns. OnReport must not modify the
@@ -96,37 +98,39 @@ func New(a strategy.Assignor, o Options) (kgo.GroupBalancer, error) {
 	if err := signals.Complete(&o.Signals, "franzbalancer", defaultSessionTimeout); err != nil {
 		return nil, err
 	}
-	adapter, err := host.NewAdapter(a, host.AdapterOptions{
+	member, err := host.NewBlocking(host.Options{
 		Labels: o.Labels, Capacity: o.Capacity, Timeout: o.Timeout, Logger: o.Logger, Conversion: o.Conversion,
 		Fix: "pass the balancer to kgo.WithHooks too", Signals: &o.Signals,
-	})
+	}, a)
 	if err != nil {
 		return nil, fmt.Errorf("franzbalancer: %w", err)
 	}
-	adapter.LimitWait(defaultSessionTimeout)
-	adapter.Start()
-	return &balancer{host: adapter, onReport: o.OnReport, dryRuns: o.Signals.HoldDown >= 0}, nil
+	member.Collector().LimitWait(defaultSessionTimeout)
+	member.StartPlugins(context.Background())
+	return &balancer{host: member.Hosts[0], onReport: o.OnReport, dryRuns: o.Signals.HoldDown >= 0}, nil
 }
 
 // defaultSessionTimeout is franz-go's. Only the hook learns the client's own.
 const defaultSessionTimeout = 45 * time.Second
 
 type balancer struct {
-	host     *host.Adapter
+	host     *host.Host
 	onReport func(Report)
 	dryRuns  bool // edits and signals may start a rebalance
 
-	skipped   atomic.Bool // the member leads the latest join, but has not run the assignor
-	leadAgain func()      // starts a rebalance, but only once; nil without the hook
+	led       atomic.Pointer[host.Result] // the assignment that the member has computed in the latest join
+	skipped   atomic.Bool                 // the member leads the latest join, but has not run the assignor
+	leadAgain func()                      // starts a rebalance, but only once; nil without the hook
 }
 
 func (b *balancer) ProtocolName() string { return b.host.Name() }
 
-func (b *balancer) IsCooperative() bool { return b.host.Cooperative() }
+func (b *balancer) IsCooperative() bool { return b.host.Cooperative }
 
 // JoinGroupMetadata encodes the subscription without a rack, because franz-go
 // adds the rack itself.
 func (b *balancer) JoinGroupMetadata(topics []string, owned map[string][]int32, generation int32) []byte {
+	b.led.Store(nil)
 	b.skipped.Store(false)
 	b.host.SetGeneration(generation) // ParseSyncAssignment does not get the generation
 	s := protocol.Subscription{
@@ -151,12 +155,14 @@ func (b *balancer) ParseSyncAssignment(data []byte) (map[string][]int32, error) 
 			topics[tp.Topic] = append(topics[tp.Topic], tp.Partitions...)
 		}
 	}
+	b.host.Member.Assigned(b.host, b.led.Load())
 	b.host.OnAssignment(strategy.NoGeneration, topics, a.UserData)
 
 	// Kafka tells a restarted static leader to keep the old assignment
 	// (KIP-814). Without one of its own to compare with, the leader would start
 	// no rebalance for an edit or a signal.
-	if b.skipped.Load() && b.leadAgain != nil && b.dryRuns && (b.host.Policy() != nil || len(b.host.Signals(nil)) > 0) {
+	if b.skipped.Load() && b.leadAgain != nil && b.dryRuns &&
+		(b.host.Member.Policy() != nil || len(b.host.Signals(nil)) > 0) {
 		b.leadAgain()
 	}
 	return topics, nil
@@ -164,8 +170,8 @@ func (b *balancer) ParseSyncAssignment(data []byte) (map[string][]int32, error) 
 
 // OnNewClient implements [kgo.HookNewClient].
 func (b *balancer) OnNewClient(cl *kgo.Client) {
-	c := &host.Client{Context: cl.Context(), Member: cl.GroupMetadata}
-	c.Rebalance = func(rejoin.Cause, string) { cl.ForceRebalance() }
+	c := host.Client{Member: cl.GroupMetadata}
+	c.Rebalance = func(int32, rejoin.Cause, string) { cl.ForceRebalance() }
 	c.Connect = func() (host.Cluster, error) { return cluster{client: cl, group: c.Group}, nil }
 	c.Group, _ = cl.OptValue(kgo.ConsumerGroup).(string)
 	c.Rack, _ = cl.OptValue(kgo.Rack).(string)
@@ -179,6 +185,8 @@ func (b *balancer) OnNewClient(cl *kgo.Client) {
 	// franz-go sends no heartbeats between JoinGroup and SyncGroup.
 	session, _ := cl.OptValue(kgo.SessionTimeout).(time.Duration)
 	rebalance, _ := cl.OptValue(kgo.RebalanceTimeout).(time.Duration)
-	b.host.LimitWait(min(session, rebalance))
-	b.host.Attach(c)
+	member := b.host.Member
+	member.Collector().LimitWait(min(session, rebalance))
+	member.Attach(cl.Context(), c)
+	context.AfterFunc(cl.Context(), member.Stop)
 }

@@ -60,7 +60,7 @@ func (r round) Balance(cb *kgo.ConsumerBalancer, counts map[string]int32) kgo.In
 	r.skipped.Store(false)
 	info := cb.Info()
 	group := r.join.Group(info.Group, info.Generation, info.LeaderID, r.topics(cb, counts))
-	result, err := r.host.Assign(context.Background(), host.Request{Join: r.join, Group: group})
+	result, err := r.host.Lead(context.Background(), host.Request{Join: r.join, Group: group})
 	var encoded []protocol.MemberAssignment
 	if err == nil {
 		encoded, err = r.host.Encode(result)
@@ -69,6 +69,7 @@ func (r round) Balance(cb *kgo.ConsumerBalancer, counts map[string]int32) kgo.In
 		cb.SetError(fmt.Errorf("franzbalancer: %w", err))
 		return nil
 	}
+	r.led.Store(result)
 	if r.onReport != nil {
 		r.onReport(Report{result.Group, &result.Assignment, result.Failures, result.Took})
 	}

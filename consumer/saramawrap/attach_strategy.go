@@ -19,7 +19,7 @@ import (
 // An attachment serves all members that a library creates in this process. Its
 // roster records their assignments, and whether a rebalance is requested or
 // under way. A plan is Sarama's name for the assignment that the leader
-// computes. The host is the [host.Adapter] that runs the assignor.
+// computes.
 
 // errEcho makes Sarama send the user data of the member's own last assignment,
 // as it does after any error from SubscriptionUserData.
@@ -37,14 +37,14 @@ type sharedStrategy struct {
 
 	// The members call concurrently. mu is taken before the locks of the roster
 	// and the attachment.
-	mu     sync.Mutex
-	joins  map[string]*sharedJoin // by topicsKey
-	joined bool                   // JoinData was called since the last plan or assignment
-	asked  bool                   // the last new user data serves a request for a rebalance
+	mu    sync.Mutex
+	joins map[string]*sharedJoin // by topicsKey
+	asked bool                   // the last new user data serves a request for a rebalance
 
-	// The last plan, and its generation once Sarama has named that. plan is nil
-	// once an assignment of another generation has arrived.
+	// The last plan, and its generation once Sarama has named that. plan and led
+	// are nil once an assignment of another generation has arrived.
 	plan       sarama.BalanceStrategyPlan
+	led        *host.Result
 	generation int32
 }
 
@@ -124,7 +124,6 @@ func (s *sharedStrategy) newUserData(topics []string) ([]byte, error) {
 		siblings = append(siblings, got.Sibling)
 	}
 
-	s.joined = true
 	data := s.JoinData(host.Joining{
 		Topics: topics, Undated: s.isUndated(topics, siblings), Asked: s.asked, Shared: true, Siblings: siblings,
 	})
@@ -174,9 +173,8 @@ func (s *sharedStrategy) Plan(
 	s.mu.Lock()
 	defer s.mu.Unlock()
 
-	plan, err := s.Strategy.Plan(s.withLatestData(members), topics)
-	s.plan = plan
-	s.joined = false
+	plan, led, err := s.Lead(s.withLatestData(members), topics)
+	s.plan, s.led = plan, led
 	for _, last := range s.joins {
 		last.planned = true
 	}
@@ -232,7 +230,7 @@ func (s *sharedStrategy) OnAssignment(a *sarama.ConsumerGroupMemberAssignment, g
 	// This process leads only if its last plan is for this generation. That
 	// plan also has the member's ID, which Sarama does not pass.
 	if generation != s.generation {
-		s.plan = nil
+		s.plan, s.led = nil, nil
 	}
 	got.follows = s.plan == nil
 	for id, claims := range s.plan {
@@ -248,16 +246,7 @@ func (s *sharedStrategy) OnAssignment(a *sarama.ConsumerGroupMemberAssignment, g
 		s.attachment.roster.forgetBefore(generation)
 	}
 	s.attachment.synced(got)
-	s.attachment.offered.assigned(s.Strategy, a, s.plan != nil)
-
-	// The host measures signals and rebalances for an edited policy only while
-	// it leads. It assumes that it no longer does once an assignment follows a
-	// JoinData call. That is wrong if a follower of this process has joined
-	// while its leader stays. And the host misses a lost lead after a repeated
-	// join, which has no such call.
-	if s.plan == nil || s.joined {
-		s.SetLeads(s.plan != nil)
-	}
-	s.joined = false
-	s.Strategy.OnAssignment(a, generation)
+	s.attachment.offered.checkReplaced(a, s.led != nil)
+	s.Host.Member.Assigned(s.Host, s.led)
+	s.Host.OnAssignment(generation, a.Topics, a.UserData)
 }

@@ -38,20 +38,28 @@ type offers struct {
 
 	requested atomic.Pointer[string] // the reason for a rebalance that no join has served yet
 	rebalance wait.Signal            // wakes the session for it
-	asking    bool                   // joins ask for that rebalance, until one gets an assignment
 
 	moves  atomic.Pointer[moves]  // of the running session, or nil
 	redate func(generation int32) // gives the strategy in effect a later generation; may be nil
 
-	// beforeJoin resets led and deliver, and OnAssignment sets them.
-	led     bool                        // this member has computed the assignment
+	// beforeJoin resets led and deliver. Plan and OnAssignment set them.
+	led     *host.Result                // the assignment that this member has computed, or nil
 	deliver func()                      // passes the assignment to its assignor; nil for Sarama's strategies
 	session sarama.ConsumerGroupSession // the last one that accept has let through, or nil
 
-	joined       bool // a session has begun before
-	repeating    bool // the next join must have the user data of the last
-	endedQuietly bool // this follower's last session ended without a rebalance
+	joined bool // a session has begun before
+	next   joinKind
 }
+
+// A joinKind says which user data a member's joins send.
+type joinKind int
+
+const (
+	joinAnew     joinKind = iota // new data, which names the latest assignment
+	joinAsking                   // new data that asks for a rebalance, until a join gets an assignment
+	joinSame                     // the data of the last join
+	joinIfStable                 // like joinSame, until the last session's generation is over
+)
 
 // newOffers returns the strategies for one member: the assignors, and then the
 // bridges, which are the configured Sarama strategies under [Options.Bridge].
@@ -94,14 +102,14 @@ func (o *offers) explainMismatch(err error) error {
 
 // start starts the assignors, until ctx ends.
 func (o *offers) start(ctx context.Context) error {
-	client := host.Client{Context: ctx, Rebalance: o.requestRebalance}
-
 	// A cooperative assignment is delivered before its session exists, so the
 	// member ID is unknown then.
+	var member func() (string, int32)
 	if !o.cooperative {
-		client.Member = func() (string, int32) { return o.session.MemberID(), o.session.GenerationID() }
+		member = func() (string, int32) { return o.session.MemberID(), o.session.GenerationID() }
 	}
-	return o.assignors.start(client, func(id string) bool { return o.session != nil && o.session.MemberID() == id })
+	isOwn := func(id string) bool { return o.session != nil && o.session.MemberID() == id }
+	return o.assignors.start(ctx, o.requestRebalance, member, isOwn)
 }
 
 // requestRebalance has the running session start a rebalance, or else the next
@@ -115,7 +123,10 @@ func (o *offers) requestRebalance(cause rejoin.Cause, reason string) {
 // synced follows each assignment. A cooperative rebalance has no Setup, and so
 // ends here.
 func (o *offers) synced(a *sarama.ConsumerGroupMemberAssignment, generation int32) {
-	o.asking, o.redate = false, nil
+	o.redate = nil
+	if o.next == joinAsking {
+		o.next = joinAnew
+	}
 	if o.cooperative {
 		o.meter.end(generation)
 	}
@@ -132,14 +143,14 @@ func (o *offers) accept(session sarama.ConsumerGroupSession) error {
 	// A restarted static leader is not told that it leads, so no member would
 	// rebalance for an edited policy. Repeating the join finds out: Kafka
 	// rebalances for it only if this member is the leader.
-	o.repeating = o.static && !o.joined && !o.led && o.deliver != nil
+	first := !o.joined
 	o.joined = true
-	o.endedQuietly = false
-	if o.repeating {
+	if first && o.static && o.led == nil && o.deliver != nil {
+		o.next = joinSame
 		return errJoinAgain
 	}
 
-	o.session = session
+	o.next, o.session = joinAnew, session
 	if o.deliver != nil {
 		o.deliver()
 	}
@@ -150,7 +161,11 @@ func (o *offers) accept(session sarama.ConsumerGroupSession) error {
 // session, without a rebalance. Only an eager follower then repeats its join. A
 // leader's join always causes a rebalance, and a cooperative member's user data
 // names no assignment.
-func (o *offers) noteQuietEnd() { o.endedQuietly = !o.led && !o.cooperative }
+func (o *offers) noteQuietEnd() {
+	if o.led == nil && !o.cooperative {
+		o.next = joinIfStable
+	}
+}
 
 // beforeJoin decides whether the next join repeats the last one's user data.
 // New data names the latest assignment. Sticky assignors need that in a
@@ -165,22 +180,20 @@ func (o *offers) beforeJoin(caller sarama.BalanceStrategy) {
 	if m := o.moves.Load(); m != nil && m.beforeJoin() && o.redate != nil {
 		o.redate(m.hooks.group.generation.Load())
 	}
-	o.led = false
+	o.led = nil
 	o.deliver = nil
 
 	// A requested rebalance needs new user data. A request after this point may
 	// be for data that the join lacks, so it gets a rebalance of its own.
 	if o.requested.Swap(nil) != nil {
-		o.asking = true
-		o.endedQuietly = false
-		o.repeating = false
+		o.next = joinAsking
 	}
 
-	// A member hears of no rebalance between its sessions, so it must ask.
-	if o.endedQuietly {
-		last := callbacks.Event{Member: o.session.MemberID(), Generation: o.session.GenerationID()}
-		o.repeating = !o.brokers.isGenerationOver(last)
-		o.endedQuietly = o.repeating // Sarama may retry the join
+	// A member hears of no rebalance between its sessions, so it must ask, also
+	// when Sarama retries the join.
+	if o.next == joinIfStable &&
+		o.brokers.isGenerationOver(callbacks.Event{Member: o.session.MemberID(), Generation: o.session.GenerationID()}) {
+		o.next = joinAnew
 	}
 }
 
@@ -193,7 +206,7 @@ func (o *offers) beforeJoin(caller sarama.BalanceStrategy) {
 func (o *offers) joining(topics []string) host.Joining {
 	continues := o.session != nil && o.session.Context().Err() == nil
 	undated := !o.cooperative || continues && subscriptionLacksGeneration(o.brokers.client.Config())
-	return host.Joining{Topics: topics, Undated: undated, Asked: o.asking}
+	return host.Joining{Topics: topics, Undated: undated, Asked: o.next == joinAsking}
 }
 
 // A memberStrategy runs an assignor for one member.
@@ -212,25 +225,29 @@ func (s *memberStrategy) SubscriptionUserData(topics []string) ([]byte, error) {
 	s.offers.beforeJoin(s)
 
 	// A join with other topics causes a rebalance anyway.
-	if !s.offers.repeating || !slices.Equal(topics, s.topics) {
+	repeats := s.offers.next == joinSame || s.offers.next == joinIfStable
+	if !repeats || !slices.Equal(topics, s.topics) {
 		s.topics = topics
 		s.sent = s.JoinData(s.offers.joining(topics))
 	}
-
-	// TakeLed clears the record that this member has computed an assignment.
-	// After a failed SyncGroup it is still set, and the member would take
-	// itself for the leader of this join.
-	s.TakeLed()
 	return s.sent, nil
+}
+
+// Plan runs the assignor.
+func (s *memberStrategy) Plan(
+	members map[string]sarama.ConsumerGroupMemberMetadata, topics map[string][]int32,
+) (plan sarama.BalanceStrategyPlan, err error) {
+	plan, s.offers.led, err = s.Lead(members, topics)
+	return plan, err
 }
 
 // OnAssignment notes an assignment. It leaves the delivery to Setup, where the
 // member ID is known and heartbeats cover a slow hook.
 func (s *memberStrategy) OnAssignment(a *sarama.ConsumerGroupMemberAssignment, generation int32) {
 	o := s.offers
-	o.led = s.TakeLed()
-	o.assigned(s.Strategy, a, o.led)
-	o.deliver = func() { s.Strategy.OnAssignment(a, generation) }
+	o.hosts.Assigned(s.Host, o.led)
+	o.checkReplaced(a, o.led != nil)
+	o.deliver = func() { s.Host.OnAssignment(generation, a.Topics, a.UserData) }
 
 	// A cooperative rebalance has no Setup. deliver must not become nil, which
 	// stands for one of Sarama's strategies.

@@ -20,8 +20,7 @@ import (
 )
 
 // An attachment serves the members that a library creates, with a Sarama client
-// of its own; see [Attachment]. A host adapter runs one assignor for a member.
-// It also collects the signals that the assignor reads, such as lag.
+// of its own; see [Attachment].
 
 // isCooperative reports whether Sarama would rebalance cooperatively with the
 // configured strategies.
@@ -46,11 +45,11 @@ func (o *Options) assignorsFor(config *sarama.Config) []strategy.Assignor {
 // assignors holds the strategies for [Options.Assignors], for one member or for
 // all members of an attachment.
 type assignors struct {
-	list    []*balance.Strategy // in order of preference
+	hosts   *host.Member
+	list    []*balance.Strategy // one for each of the hosts, in order of preference
 	brokers brokers
 	meter   *meter
-	relays  bool                             // handlers get a relay even without signals
-	current atomic.Pointer[balance.Strategy] // the last that got an assignment; at first list[0]
+	relays  bool // handlers get a relay even without signals
 	// mayBeReplaced says that the broker may have computed the last assignment.
 	mayBeReplaced atomic.Bool
 }
@@ -63,34 +62,28 @@ func (o *Options) newAssignors(b brokers) (*assignors, error) {
 	all := &assignors{brokers: b, meter: &meter{recorder: record.From(o.Metrics), log: o.logger(b.group)}}
 	all.relays = cooperative && o.Callbacks != nil
 
-	options := host.AdapterOptions{
-		Labels: o.Labels, Capacity: o.Capacity, UserData: slices.Clone(config.Consumer.Group.Member.UserData),
-		Logger: o.Logger, Eager: !cooperative, Signals: &o.Signals, Observer: all.meter.recorder,
+	// The user data of "sticky" has no room for a rack. That is no fault of the
+	// default, which is then left out.
+	list := o.assignorsFor(config)
+	isSticky := func(a strategy.Assignor) bool { return a.Name() == protocol.StickyName }
+	if o.Rack != "" && slices.ContainsFunc(list, isSticky) {
+		return nil, fmt.Errorf("saramawrap: %w; Rack does not work with it either", host.ErrSticky)
 	}
-	for _, a := range o.assignorsFor(config) {
-		options.Rack = o.Rack
 
-		// The user data of "sticky" has no room for a rack, so NewAdapter
-		// refuses one. That is right for an explicit Rack, but not for the
-		// default.
-		if a.Name() != protocol.StickyName {
-			options.Rack = cmp.Or(o.Rack, config.RackID)
-		}
+	var err error
+	all.hosts, err = host.NewBlocking(host.Options{
+		Labels: o.Labels, Capacity: o.Capacity, Rack: cmp.Or(o.Rack, config.RackID), Eager: !cooperative,
+		UserData: slices.Clone(config.Consumer.Group.Member.UserData), Signals: &o.Signals,
+		Logger: o.Logger, Events: record.Events(all.meter.recorder),
+	}, list...)
+	if err != nil {
+		return nil, fmt.Errorf("saramawrap: %w", err)
+	}
+	all.hosts.Collector().LimitWait(leaderTime(config))
 
-		adapter, err := host.NewAdapter(a, options)
-		if errors.Is(err, host.ErrSticky) && o.Rack != "" {
-			return nil, fmt.Errorf("saramawrap: %w; Rack does not work with it either", err)
-		}
-		if err != nil {
-			return nil, fmt.Errorf("saramawrap: %w", err)
-		}
-
-		adapter.LimitWait(leaderTime(config))
-
-		// The next adapter shares this one's signal collector.
-		options.Beside = adapter
+	for _, h := range all.hosts.Hosts {
 		s := &balance.Strategy{
-			Host: adapter, Client: b.client, Group: b.group, GroupsClient: !b.attached, Cooperative: cooperative,
+			Host: h, Client: b.client, Group: b.group, GroupsClient: !b.attached, Cooperative: cooperative,
 		}
 
 		// The leader looks the group up between JoinGroup and SyncGroup,
@@ -105,28 +98,31 @@ func (o *Options) newAssignors(b brokers) (*assignors, error) {
 	return all, nil
 }
 
-// start starts the plugins, and watches the policies until client.Context ends.
-// The caller sets that field, Rebalance and, if it can, Member. isOwn reports
-// whether a member ID belongs to this group or attachment. The leader finds
-// itself by that, as Sarama does not name it.
-func (all *assignors) start(client host.Client, isOwn func(member string) bool) error {
+// start starts the plugins, and watches the policies until ctx ends. member is
+// [host.Client.Member]. isOwn reports whether a member ID belongs to this group
+// or attachment. The leader finds itself by that, as Sarama does not name it.
+func (all *assignors) start(
+	ctx context.Context, rebalance host.Rebalance, member func() (string, int32), isOwn func(member string) bool,
+) error {
 	if r := all.meter.recorder; r != nil {
-		if err := r.Serve(client.Context, all.brokers.group, all.policy); err != nil {
+		if err := r.Serve(ctx, all.brokers.group, all.hosts); err != nil {
 			return fmt.Errorf("saramawrap: %w", err)
 		}
 	}
-
-	client.Group = all.brokers.group
-	client.Static = all.brokers.instanceID() != nil
-	client.Rack = subscriptionRack(all.brokers.client.Config())
-	client.Connect = all.brokers.newCluster
 	for _, s := range all.list {
-		all.current.CompareAndSwap(nil, s)
 		s.IsOwn = isOwn
-		s.Host.Start()
-		client.Describe = s.Describe
-		s.Host.Attach(new(client))
 	}
+
+	all.hosts.Attach(ctx, host.Client{
+		Group: all.brokers.group, Member: member, Connect: all.brokers.newCluster,
+		Static: all.brokers.instanceID() != nil, Rack: subscriptionRack(all.brokers.client.Config()),
+		Rebalance: func(_ int32, cause rejoin.Cause, reason string) { rebalance(cause, reason) },
+		Describe: func(ctx context.Context, h *host.Host) (*edit.Description, error) {
+			return all.list[slices.Index(all.hosts.Hosts, h)].Describe(ctx)
+		},
+	})
+	all.hosts.StartPlugins(context.WithoutCancel(ctx))
+	context.AfterFunc(ctx, all.hosts.Stop)
 	return nil
 }
 
@@ -154,24 +150,11 @@ func (all *assignors) rejoin(open context.Context, rebalance host.Rebalance, rea
 	return nil
 }
 
-func (all *assignors) policy() *edit.Status {
-	if s := all.current.Load(); s != nil {
-		return s.Host.Policy()
-	}
-	return nil
-}
-
-// assigned notes which strategy has got an assignment. s is nil for a bridged
-// one. led says that this process has computed the assignment.
-func (all *assignors) assigned(s *balance.Strategy, a *sarama.ConsumerGroupMemberAssignment, led bool) {
-	switch {
-	case len(all.list) == 0:
+// checkReplaced follows each assignment. led says that this process has
+// computed the assignment.
+func (all *assignors) checkReplaced(a *sarama.ConsumerGroupMemberAssignment, led bool) {
+	if len(all.list) == 0 {
 		return
-	case s == nil:
-		// The adapters share one collector, so this ends all measuring.
-		all.list[0].Host.StandDown()
-	default:
-		all.current.Store(s)
 	}
 
 	// An assignment that the broker has computed has no user data. So a leader,
@@ -265,7 +248,8 @@ func (b bridge) ownData(topics []string) (data []byte, ok bool) {
 // notify passes an assignment to the strategy, and tells the assignors that
 // none of them is in effect.
 func (b bridge) notify(a *sarama.ConsumerGroupMemberAssignment, generation int32) {
-	b.assignors.assigned(nil, a, false)
+	b.assignors.hosts.Assigned(nil, nil)
+	b.assignors.checkReplaced(a, false)
 	if notified, ok := b.BalanceStrategy.(sarama.OnAssignmentBalanceStrategy); ok {
 		notified.OnAssignment(a, generation)
 	}

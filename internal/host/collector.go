@@ -20,25 +20,6 @@ import (
 // application measures. Load signals come from the reports in which members
 // time their handlers; see package workload.
 
-// CollectorOptions configure a [Collector]. Its functions must not be nil,
-// unless they say so.
-type CollectorOptions struct {
-	Signals strategy.Signals // after [signals.Complete]
-	// Connect is called before lag or rate are first measured, and again after
-	// an error, or after another member has led.
-	Connect func() (Cluster, error)
-	// LoadReports reads all members' load reports. If it is nil, NoLoad says why
-	// the load signals are missing.
-	LoadReports func(context.Context) (workload.Reports, error)
-	NoLoad      error
-	// Call runs the application's code, and returns a panic as an error.
-	Call func(func() error) error
-
-	// These notifications must not block.
-	Missing func(MissingSignal)
-	Trouble func(signal string, err error) // a nil err means that the signal has recovered
-}
-
 // longestMeasurement is how long a source may take, unless Timeout is longer.
 const longestMeasurement = 10 * time.Second
 
@@ -52,10 +33,11 @@ func MeasureTimeout(s *strategy.Signals) time.Duration {
 // concurrent use.
 type Collector struct {
 	ctx     context.Context
-	opts    CollectorOptions
+	member  *Member
+	opts    *Options // the member's
 	custom  map[string]*customSignal
 	began   time.Time
-	maxWait time.Duration  // of an assignment for a measurement; see [Host.LimitWait]
+	maxWait time.Duration  // of an assignment for a measurement; see [Collector.LimitWait]
 	working sync.WaitGroup // tracks the measuring goroutine and the calls of custom signal functions
 
 	// mu guards all fields below. It is never held during a request or a call
@@ -99,12 +81,13 @@ type Collector struct {
 	mayResume bool
 }
 
-// NewCollector returns a collector, which measures from a host's
-// assignment until another member leads or ctx ends.
-func NewCollector(ctx context.Context, opts CollectorOptions) *Collector {
-	o := &opts.Signals
+// newCollector returns a collector, which measures from a host's assignment
+// until another member leads or ctx ends.
+func newCollector(ctx context.Context, m *Member) *Collector {
+	o := m.opts.Signals
 	c := &Collector{
-		ctx: ctx, opts: opts, custom: map[string]*customSignal{}, began: time.Now(), changed: make(chan struct{}),
+		ctx: ctx, member: m, opts: &m.opts,
+		custom: map[string]*customSignal{}, began: time.Now(), changed: make(chan struct{}),
 		store: signals.New(o.MaxAge), rates: signals.NewRates(o.Interval / 2), failing: map[string]error{},
 		trigger: signals.Trigger{HoldDown: o.HoldDown}, maxWait: o.Timeout,
 	}
@@ -119,14 +102,13 @@ func (c *Collector) now() signals.Time { return time.Since(c.began) }
 // LimitWait keeps an assignment's wait for signals to a third of the time that
 // the coordinator allows the leader. The rest is for lookups and the assignor.
 // A measurement still gets all of Signals.Timeout. Call it before the first
-// assignment, on a host that has a collector.
-func (h *Host) LimitWait(allowed time.Duration) {
-	h.opts.Collector.maxWait = min(h.opts.Collector.opts.Signals.Timeout, allowed/3)
+// assignment.
+func (c *Collector) LimitWait(allowed time.Duration) {
+	c.maxWait = min(c.opts.Signals.Timeout, allowed/3)
 }
 
-// Lead lets assignments start measuring. Call it when the member learns that it
-// leads, before [Host.Assign].
-func (c *Collector) Lead() {
+// lead lets assignments start measuring.
+func (c *Collector) lead() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.leads = true
@@ -141,10 +123,10 @@ func (c *Collector) standDownLocked() {
 	c.stopLocked()
 }
 
-// Joining is called when a rebalance begins. It ends the dry runs. A member
+// joining is called when a rebalance begins. It ends the dry runs. A member
 // that led starts a measurement, because it may have to compute the next
 // assignment too.
-func (c *Collector) Joining() {
+func (c *Collector) joining() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.stable = nil
@@ -153,11 +135,11 @@ func (c *Collector) Joining() {
 	}
 }
 
-// Assigned records the result that is now in effect, or nil if another member
+// assigned records the result that is now in effect, or nil if another member
 // has led. If the result withholds partitions until their owners revoke them,
 // another round follows. That reuses the signal values, as new ones could move
 // more partitions.
-func (c *Collector) Assigned(p *Result) {
+func (c *Collector) assigned(p *Result) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.lastRound == nil { // this is a rebalance's first round
@@ -183,9 +165,6 @@ func (c *Collector) Assigned(p *Result) {
 		}
 	}
 }
-
-// Wait waits for the application's functions, after Assigned(nil).
-func (c *Collector) Wait() { c.working.Wait() }
 
 // startLocked starts the measuring goroutine, unless it is running.
 func (c *Collector) startLocked() {
@@ -253,7 +232,7 @@ func (c *Collector) setSignals(scope *signals.Scope, names []string) (unmeasured
 // run measures at intervals and on request, until ctx ends. After each
 // measurement, a dry run shows whether the new values would move partitions.
 func (c *Collector) run(ctx context.Context, wake <-chan struct{}) {
-	cluster := &lazyCluster{connect: c.opts.Connect}
+	cluster := &lazyCluster{connect: c.member.connect}
 	defer cluster.close()
 	next := time.NewTimer(c.opts.Signals.Interval)
 	defer next.Stop()
@@ -275,7 +254,7 @@ func (c *Collector) run(ctx context.Context, wake <-chan struct{}) {
 // value is stored as it arrives, so one slow source does not delay the others.
 // leading ends when the member stops measuring.
 func (c *Collector) measure(leading context.Context, cluster *lazyCluster) {
-	timeout := MeasureTimeout(&c.opts.Signals)
+	timeout := MeasureTimeout(c.opts.Signals)
 	ctx, cancel := withTimeout(leading, timeout)
 	defer cancel()
 	number, scope := c.begin(cancel)
@@ -348,7 +327,7 @@ func (c *Collector) begin(cancel context.CancelFunc) (number int, scope signals.
 	return c.begun, scope
 }
 
-// report records a signal's error, and calls Trouble only when the signal
+// report records a signal's error, and reports it only when the signal
 // starts to fail or recovers. A cancelled measurement says nothing about its
 // source, so it is ignored. One that timed out counts.
 func (c *Collector) report(ctx context.Context, name string, err error) {
@@ -365,7 +344,7 @@ func (c *Collector) report(ctx context.Context, name string, err error) {
 	c.mu.Unlock()
 
 	if (before == nil) != (err == nil) {
-		c.opts.Trouble(name, err)
+		c.member.reportMeasuring(name, err)
 	}
 }
 

@@ -19,7 +19,7 @@ func TestReturnsAsItTimesOut(t *testing.T) {
 			return map[string][]float64{"orders": {1}}, nil
 		},
 	}}}
-	c := NewCollector(t.Context(), CollectorOptions{Signals: settings, Call: func(f func() error) error { return f() }})
+	c := NewMember(t.Context(), nil, Options{Signals: &settings}).collector
 	scope := signals.Scope{OfPartitions: []string{"mood"}, Topics: []strategy.Topic{{Name: "orders", Partitions: 1}}}
 	c.setScopeLocked(scope)
 	custom := c.custom["mood"]

@@ -110,7 +110,7 @@ func (c *Collector) addSignals(ctx context.Context, r *Result, reassign bool) []
 	for _, name := range unmeasured {
 		err := errUnmeasured
 		if workload.IsSignal(name) {
-			err = c.opts.NoLoad
+			err = c.member.whyNoLoad()
 		}
 		missing = append(missing, MissingSignal{Signal: name, Err: err})
 	}

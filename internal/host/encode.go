@@ -5,25 +5,25 @@ import "github.com/assignkit/assignkit/internal/group/protocol"
 // Encode returns each member's assignment for the SyncGroup request. If the
 // assignor's user data for a member is too large, it is logged and left out, so
 // that the partitions are still assigned.
-func (a *Adapter) Encode(r *Result) ([]protocol.MemberAssignment, error) {
+func (h *Host) Encode(r *Result) ([]protocol.MemberAssignment, error) {
 	sent := r.Assignment
 	sent.UserData = make(map[string][]byte, len(sent.UserData))
 	for id, data := range r.Assignment.UserData {
 		_, err := (&protocol.UserData{Assignor: data}).AppendBinary(nil)
-		a.Skipped("assignor", err)
+		h.Skipped("assignor", err)
 		if err == nil {
 			sent.UserData[id] = data
 		}
 	}
 
-	// There are no hints, as an adapter neither announces nor postpones moves.
+	// There are no hints, as such a client neither announces nor postpones moves.
 	return r.request.Join.EncodeAssignments(r.Group.Generation, &sent, nil)
 }
 
-// EncodeUserData returns the user data of [Adapter.Encode] by member id, for a
+// EncodeUserData returns the user data of [Host.Encode] by member id, for a
 // client that encodes the partitions itself.
-func (a *Adapter) EncodeUserData(r *Result) (map[string][]byte, error) {
-	encoded, err := a.Encode(r)
+func (h *Host) EncodeUserData(r *Result) (map[string][]byte, error) {
+	encoded, err := h.Encode(r)
 	data := make(map[string][]byte, len(encoded))
 	for _, m := range encoded {
 		data[m.ID] = m.UserData

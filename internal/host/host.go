@@ -1,11 +1,10 @@
-// Package host runs an assignor for one member of a live group. The consumer,
-// the wrapper, franzbalancer and assignctl serve all use a [Host], and add only
-// what their Kafka client needs.
+// Package host runs the assignors of one member of a live group. The consumer,
+// the wrapper, franzbalancer and assignctl serve all use a [Member], and add
+// only what their Kafka client needs.
 //
-// A host has a member's part, which starts plugins and calls the hooks, and a
-// leader's part, which turns a JoinGroup response into assignments. A member's
-// hosts share a [Collector] of signals. An [Adapter] drives a host for a client
-// other than the consumer. The subpackages have the details:
+// A member has a [Host] for each assignor, which starts its plugins, calls its
+// hooks, and turns a JoinGroup response into assignments. The hosts share a
+// [Collector] of signals. The subpackages have the details:
 //
 //   - describe finds out what an assignor consists of;
 //   - round decides one round of a rebalance;
@@ -16,10 +15,12 @@
 package host
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/assignkit/assignkit/internal/host/describe"
@@ -29,68 +30,58 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// Options configure a [Host].
-type Options struct {
-	// Timeout limits an assignment, fallbacks included. If it is 0,
-	// [strategy.FallbackAssignor.Timeout] applies.
-	Timeout time.Duration
-	// Hooks runs the hooks. A member's hosts may share it.
-	Hooks *Queue
-	// Collector adds signals, and reports those that are missing. If it is nil,
-	// a [Result] lists them as missing.
-	Collector *Collector
-	// UserData is sent for an assignor without a UserData hook.
-	UserData []byte
-	// RunsForeign is true if another client's strategy keeps its own user data
-	// and its right to reject a group.
-	RunsForeign bool
-
-	// Log returns the logger.
-	Log func() *slog.Logger
-	// Limit, if not nil, says whether to log a problem that may recur, and with
-	// which further attributes.
-	Limit func() (attrs []any, ok bool)
-	// Call runs the application's code, and returns a panic as an error.
-	Call func(func() error) error
-	// OnFailure, if not nil, gets each failure of an assignor in a rebalance.
-	// It must not block.
-	OnFailure func(strategy.Failure)
-}
-
-// A Host runs one assignor. It is safe for concurrent use.
+// A Host runs one assignor of a [Member]. It is safe for concurrent use.
 type Host struct {
+	Member *Member
 	Chain  *describe.Chain
 	Format describe.Format
+	// Cooperative is true if the assignor rebalances cooperatively.
+	Cooperative bool
 
-	opts   Options
-	memory round.Memory
-	inputs diagnose.Inputs
-	splits diagnose.Splits
+	watch    atomic.Pointer[edit.Watch] // nil without a client
+	starting atomic.Bool                // the plugin that supplies the user data is in its first start
+	memory   round.Memory
+	inputs   diagnose.Inputs
+	splits   diagnose.Splits
+	joins    joinState
 }
 
-// New returns a host for an assignor.
-func New(chain *describe.Chain, opts Options) *Host {
-	h := &Host{Chain: chain, Format: describe.FormatOf(chain), opts: opts}
-	// Other hosts wrap every assignor's user data in an envelope.
-	h.Format.Raw = h.Format.Raw && opts.RunsForeign
+func newHost(m *Member, chain *describe.Chain) *Host {
+	h := &Host{Member: m, Chain: chain, Format: describe.FormatOf(chain)}
+	h.Cooperative = strategy.ProtocolOf(chain) == strategy.ProtocolCooperative
+	h.joins.previous.Generation = strategy.NoGeneration
+
+	// Other clients wrap every assignor's user data in an envelope.
+	h.Format.Raw = h.Format.Raw && m.opts.Native
 	return h
 }
 
 // Name returns the protocol name.
 func (h *Host) Name() string { return h.Format.Name }
 
+// Watch returns the watch on the assignor's policy. It returns nil, on which
+// most methods do nothing, if the member has no client.
+func (h *Host) Watch() *edit.Watch { return h.watch.Load() }
+
+// AwaitPolicy waits briefly for a policy file that may be half written, which
+// must not decide an assignment.
+func (h *Host) AwaitPolicy(ctx context.Context) {
+	h.Watch().AwaitComplete(ctx, cmp.Or(h.Member.opts.Timeout, DefaultTimeout))
+}
+
+// Logger returns the member's logger, with the assignor's name.
+func (h *Host) Logger() *slog.Logger { return h.Member.Logger().With("assignor", h.Name()) }
+
 // NewWatch returns a watch on the policy for one group. The policy is the part
 // of an assignor that can be edited, such as a rules file. A watch tries each
 // edit in a dry run before rebalances use it. The timeout is that of an
 // assignment, and the attributes go into its log messages.
 func (h *Host) NewWatch(timeout time.Duration, attrs ...any) *edit.Watch {
-	watch := edit.NewWatch(h.Chain, timeout, func() *slog.Logger {
-		return h.opts.Log().With(attrs...).With("assignor", h.Name())
-	})
+	watch := edit.NewWatch(h.Chain, timeout, func() *slog.Logger { return h.Logger().With(attrs...) })
 
 	// A negative HoldDown forbids rebalances for signals and for edits, so an
 	// edit waits for the next rebalance.
-	if c := h.opts.Collector; c != nil && c.opts.Signals.HoldDown < 0 {
+	if c := h.Member.collector; c != nil && c.opts.Signals.HoldDown < 0 {
 		watch.SkipDryRuns()
 	}
 	return watch
@@ -116,26 +107,22 @@ func (h *Host) Signals(watch *edit.Watch) (names []string) {
 
 // Guard calls the application's code, and logs its error or panic.
 func (h *Host) Guard(operation string, f func() error) {
-	if err := h.opts.Call(f); err != nil {
+	if err := h.Member.opts.Call(f); err != nil {
 		h.report(slog.LevelError, operation+" failed", err)
 	}
 }
 
-// report logs a problem that may recur, unless [Options.Limit] suppresses it.
-// It adds the stack of a panic.
+// report logs a problem that may recur, within the member's limit. It adds the
+// stack of a panic.
 func (h *Host) report(level slog.Level, message string, err error) {
-	var attrs []any
-	if h.opts.Limit != nil {
-		omitted, ok := h.opts.Limit()
-		if !ok {
-			return
-		}
-		attrs = omitted
+	attrs, ok := h.Member.logLimit.Allow()
+	if !ok {
+		return
 	}
 
-	attrs = append(attrs, "assignor", h.Name(), "error", err)
+	attrs = append(attrs, "error", err)
 	if panicked, ok := errors.AsType[*strategy.PanicError](err); ok {
 		attrs = append(attrs, "stack", string(panicked.Stack))
 	}
-	h.opts.Log().Log(context.Background(), level, message, attrs...)
+	h.Logger().Log(context.Background(), level, message, attrs...)
 }

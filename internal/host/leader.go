@@ -1,6 +1,7 @@
 package host
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
@@ -28,7 +29,7 @@ import (
 func (h *Host) Decode(members []protocol.JoinMember) *protocol.Join {
 	join := h.Format.DecodeJoin(members)
 	for _, r := range join.Remarks {
-		h.opts.Log().Warn("a member sent unusual subscription metadata", "assignor", h.Name(), "remark", r.String())
+		h.Logger().Warn("a member sent unusual subscription metadata", "remark", r.String())
 	}
 	return join
 }
@@ -39,8 +40,8 @@ type Request struct {
 	Group    *strategy.Group
 	Rollouts map[string]protocol.Rollout // nil ignores revisions
 	HandOver *handover.Timing            // nil sends no hints about moves
-	// Watch has the accepted policy, which may be older than its file. Without
-	// a watch, the latest policy applies.
+	// Watch has the accepted policy, which may be older than its file. The
+	// default is [Host.Watch]. Without a watch, the latest policy applies.
 	Watch *edit.Watch
 }
 
@@ -49,10 +50,11 @@ type Request struct {
 // assignor's Name or Protocol method panics, or if another client's strategy
 // rejects the group.
 func (h *Host) Assign(ctx context.Context, req Request) (*Result, error) {
+	req.Watch = cmp.Or(req.Watch, h.Watch())
 	result := &Result{host: h, request: req}
-	if c := h.opts.Collector; c != nil {
+	if c := h.Member.collector; c != nil {
 		for _, missing := range c.addSignals(ctx, result, req.Join.Reassign) {
-			c.opts.Missing(missing)
+			c.member.reportMissing(missing)
 		}
 	}
 
@@ -77,7 +79,7 @@ func (h *Host) Assign(ctx context.Context, req Request) (*Result, error) {
 	defer cancel()
 
 	began := time.Now()
-	err := h.opts.Call(func() (err error) {
+	err := h.Member.opts.Call(func() (err error) {
 		result.Decision, err = h.decide(ctx, r)
 		return err
 	})
@@ -109,15 +111,22 @@ func (h *Host) Assign(ctx context.Context, req Request) (*Result, error) {
 		result.Split = r.NewSplit(ctx, result.Decision, &h.splits)
 		return nil
 	})
+
+	if len(result.Missing) > 0 {
+		result.logger().Warn(diagnose.MissingMessage, "inputs", result.Missing)
+	}
+	if result.Split.Units > 0 {
+		result.logger().Warn(diagnose.SplitMessage, result.Split.LogArgs()...)
+	}
 	return result, nil
 }
 
 // withTimeout applies [Options.Timeout], if that is set.
 func (h *Host) withTimeout(ctx context.Context) (context.Context, context.CancelFunc) {
-	if h.opts.Timeout == 0 {
+	if h.Member.opts.Timeout == 0 {
 		return ctx, func() {}
 	}
-	return context.WithTimeout(ctx, h.opts.Timeout)
+	return context.WithTimeout(ctx, h.Member.opts.Timeout)
 }
 
 // decide runs the round. It turns the error of another client's strategy into a
@@ -127,7 +136,7 @@ func (h *Host) decide(ctx context.Context, r *round.Round) (*round.Decision, err
 	// for example if the topics are not co-partitioned. The built-in last
 	// resort, which assigns when all assignors fail, would ignore that
 	// requirement.
-	rejects := h.opts.RunsForeign && len(h.Chain.Links) == 1 && describe.ForeignName(h.Chain) != ""
+	rejects := h.Member.opts.Native && len(h.Chain.Links) == 1 && describe.ForeignName(h.Chain) != ""
 	if rejects {
 		// The failure's log must not name the last resort, whose result is
 		// discarded below.
@@ -145,7 +154,7 @@ func (h *Host) decide(ctx context.Context, r *round.Round) (*round.Decision, err
 // and whose lack a result reports.
 func (h *Host) reads() []string {
 	names := diagnose.Reads(h.Chain)
-	if h.opts.Collector != nil { // it reports missing signals itself
+	if h.Member.collector != nil { // it reports missing signals itself
 		names = strategy.InputsOf(h.Chain)
 	}
 	// The user data of "sticky" has no room for labels, so even optional inputs
@@ -159,8 +168,8 @@ func (h *Host) reads() []string {
 // reportFailure passes a failure to the host's observer, and to the
 // application's [strategy.FallbackAssignor.OnFailure].
 func (h *Host) reportFailure(f describe.Failure) {
-	if h.opts.OnFailure != nil {
-		h.opts.OnFailure(f.Failure)
+	if h.Member.opts.OnFailure != nil {
+		h.Member.opts.OnFailure(f.Failure)
 	}
 	if f.OnFailure != nil {
 		h.Guard("calling OnFailure", func() error {
@@ -195,6 +204,17 @@ type Result struct {
 	snapshot *signalSnapshot
 }
 
+// logger takes the group's name from the result, because one host of assignctl
+// serve assigns many groups.
+func (r *Result) logger() *slog.Logger {
+	log := r.host.Member.ungroupedLogger()
+	log = log.With("group", r.Group.Name, "generation", r.Group.Generation, "assignor", r.host.Name())
+	if r.Version != "" {
+		log = log.With("policy", r.Version)
+	}
+	return log
+}
+
 // A Rebalance asks for a rebalance. It must not block.
 type Rebalance func(cause rejoin.Cause, reason string)
 
@@ -208,7 +228,7 @@ func (r *Result) Lead(rebalance Rebalance) *edit.Lead {
 		Rebalance: func(reason string) { rebalance(rejoin.PolicyChanged, reason) },
 		Recovered: func() { rebalance(rejoin.Asked, "the assignor works again") },
 	}
-	c := r.host.opts.Collector
+	c := r.host.Member.collector
 	if c == nil {
 		return lead
 	}
@@ -224,13 +244,13 @@ func (r *Result) Lead(rebalance Rebalance) *edit.Lead {
 			// Dry runs repeat, so only a signal that is new is reported. A
 			// cancelled one has not waited for its values.
 			if ctx.Err() == nil && !slices.Contains(confirmed.uses, missing.Signal) {
-				c.opts.Missing(missing)
+				c.member.reportMissing(missing)
 			}
 		}
 		confirmed.uses, confirmed.missing = dryRun.uses, dryRun.missing
 		return r.roundOf(dryRun.request.Group)
 	}
-	lead.Confirm = func() { c.Assigned(new(confirmed)) }
+	lead.Confirm = func() { c.assigned(new(confirmed)) }
 	lead.Signals = func(ctx context.Context, try func(context.Context, *round.Round) *round.Decision) {
 		c.dryRun(ctx, try, rebalance)
 	}

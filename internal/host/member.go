@@ -1,132 +1,212 @@
 package host
 
 import (
+	"cmp"
 	"context"
-	"errors"
+	"log/slog"
+	"maps"
 	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
 
-	"github.com/assignkit/assignkit/internal/call"
+	"github.com/assignkit/assignkit/internal/group/rejoin"
+	"github.com/assignkit/assignkit/internal/guard"
 	"github.com/assignkit/assignkit/internal/host/describe"
-	"github.com/assignkit/assignkit/internal/host/round"
+	"github.com/assignkit/assignkit/internal/host/edit"
+	"github.com/assignkit/assignkit/internal/loglimit"
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// HasPlugins reports whether the assignor or a fallback uses a plugin.
-func (h *Host) HasPlugins() bool { return len(h.Chain.Plugins()) > 0 }
-
-// StartPlugins starts the plugins and waits for them, so that a broken one
-// shows before the member leads. Those that fail go on trying in the
-// background. usable is false if every link (the assignor and each fallback)
-// has a plugin that has failed.
-func (h *Host) StartPlugins(ctx context.Context) (usable bool, _ error) {
-	var errs []error
-	for _, link := range h.Chain.Links {
-		err := start(ctx, link.Plugins())
-		usable = usable || err == nil
-		errs = append(errs, err)
-	}
-	return usable, errors.Join(errs...)
-}
-
-// StartFirst is like StartPlugins, without the fallbacks.
-func (h *Host) StartFirst(ctx context.Context) error { return start(ctx, h.Chain.Links[0].Plugins()) }
-
-func start(ctx context.Context, plugins []call.Plugin) error {
-	var errs []error
-	for _, p := range plugins {
-		errs = append(errs, p.Start(ctx))
-	}
-	return errors.Join(errs...)
-}
-
-// ReportStartFailure logs an error of [Host.StartPlugins]. It reports whether
-// the member would now, as leader, give no partition a new owner.
-func (h *Host) ReportStartFailure(ctx context.Context, err error) (stalls bool) {
-	stalls = lacksConstraints(ctx, h.Chain.Links)
-	effect := "a fallback assigns"
-	if stalls {
-		effect = "no partition gets a new owner; use a fallback that states constraints"
-	}
-	h.opts.Log().Warn("starting a plugin failed; retrying", "assignor", h.Name(), "as_leader", effect, "error", err)
-	return stalls
-}
-
-// lacksConstraints reports whether the first link is a plugin that cannot state
-// its constraints, and no fallback has any. No member is then known to be
-// eligible for a partition; see [strategy.FallbackAssignor.ConstrainedBy].
-func lacksConstraints(ctx context.Context, links []describe.Link) bool {
-	if len(links[0].Plugins()) == 0 {
-		return false
-	}
-
-	// Constraints are stated for a group, and the member has none yet.
-	t, err := strategy.Tabulate(&strategy.Group{
-		Topics:  []strategy.Topic{{Name: "probe", Partitions: 1}},
-		Members: []strategy.Member{{ID: "probe", Topics: []string{"probe"}}},
-	})
-	if err != nil {
-		return false // unreachable, as the group is valid
-	}
-
-	_, err = round.ConstraintsOf(ctx, links[0].Assignor, t)
-	return err != nil && !slices.ContainsFunc(links[1:], func(l describe.Link) bool {
-		return round.StatesConstraints(ctx, l.Assignor, t)
-	})
-}
-
-// StartSupplier starts the plugin that supplies the user data, if any, and
-// waits for it. A hook's time limit then need not cover the start. It returns
-// the plugin's version.
-func (h *Host) StartSupplier(ctx context.Context) (version string, err error) {
-	plugin := describe.PluginOf(h.Chain)
-	if plugin == nil {
-		return "", nil
-	}
-	if supplies, _ := plugin.Hooks(); !supplies {
-		return "", nil
-	}
-	return plugin.StartSupplier(ctx)
-}
-
-// UserData calls that hook, and passes its data to keep. It logs an error of
-// either. Call it from the queue of hooks, as a member's hooks must not
-// overlap.
-func (h *Host) UserData(topics []string, keep func([]byte) error) {
-	h.Guard("getting an assignor's user data", func() error {
-		// The configured data is only for an assignor without the hook. One
-		// with the hook would mistake those bytes for its own.
-		if len(h.opts.UserData) > 0 {
-			if own, _ := describe.HasHooks(h.Chain); !own {
-				return keep(h.opts.UserData)
-			}
-		}
-
-		data, err := describe.JoinData(h.Chain, topics)
-		if err != nil {
-			return err
-		}
-		return keep(data)
-	})
-}
-
-// Notify queues the assignor's OnAssignment hook, and returns a channel that is
-// closed once the hook has run or the queue has dropped it.
+// A Member runs the assignors of one member of a group. It owns a [Host] for
+// each, and the queue of hooks and the collector that those share. It is safe
+// for concurrent use.
 //
-// r has the whole user data of the SyncGroup response. The hook gets only the
-// part that the leader's assignor wrote, without the host's own fields. If the
-// data is malformed, the hook runs with none, as it must still learn the
-// member's partitions.
-func (h *Host) Notify(r strategy.Received) (done <-chan struct{}) {
-	var err error
-	r.UserData, err = h.Format.ReceivedData(r.UserData)
-	if err != nil {
-		h.opts.Log().Warn("decoding the assignment's user data failed", "assignor", h.Name(), "error", err)
+// A client calls StartPlugins and Attach once. In each rebalance it then calls:
+//
+//  1. Joining, when the member begins to join;
+//  2. Leading and [Host.Assign], if the member is the leader;
+//  3. Assigned and [Host.Notify], when the member has its assignment.
+//
+// A client whose calls may block uses [Host.JoinData], [Host.Lead] and
+// [Host.OnAssignment], which make those calls and wait for the hooks.
+type Member struct {
+	Hosts []*Host // in order of preference
+
+	opts      Options
+	started   time.Time
+	hooks     *Queue
+	collector *Collector // nil without Options.Signals
+	stop      context.CancelFunc
+	working   sync.WaitGroup // tracks the watches and the starts of plugins
+	logLimit  loglimit.Limit
+
+	client  atomic.Pointer[Client] // nil until Attach
+	current atomic.Pointer[Host]   // the last that the group has chosen; at first Hosts[0]
+
+	mu       sync.Mutex // orders Joining and Assigned; it is taken before the locks of the watches and the collector
+	inEffect *Result    // this member's assignment; nil on a follower, and during a rebalance
+
+	pluginContext context.Context // set by StartPlugins if there are any
+	suppliers     []supplier      // of the user data that is refreshed; only hooks use it
+}
+
+// NewMember returns a member that measures signals until ctx ends or Stop is
+// called. The assignors must have different names.
+func NewMember(ctx context.Context, assignors []strategy.Assignor, o Options) *Member {
+	chains := make([]*describe.Chain, len(assignors))
+	for i, a := range assignors {
+		chains[i] = describe.Assignor(a)
+		o.Logger = cmp.Or(o.Logger, chains[i].Logger())
+	}
+	if o.Call == nil {
+		o.Call = guard.Call
+	}
+	o.Labels = maps.Clone(o.Labels)
+
+	m := &Member{opts: o, started: time.Now()}
+	m.hooks = &Queue{Timeout: cmp.Or(o.HookTimeout, o.Timeout, DefaultTimeout), Log: m.Logger}
+	ctx, m.stop = context.WithCancel(ctx)
+	if o.Signals != nil {
+		m.collector = newCollector(ctx, m)
 	}
 
-	return h.opts.Hooks.Add("OnAssignment", func() {
-		h.Guard("notifying an assignor", func() error {
-			describe.Notify(h.Chain, r)
-			return nil
-		})
-	})
+	for _, chain := range chains {
+		chain = chain.With(func(f *strategy.FallbackAssignor) { f.Logger = cmp.Or(f.Logger, o.Logger) })
+		m.Hosts = append(m.Hosts, newHost(m, chain))
+		m.current.CompareAndSwap(nil, m.Hosts[0])
+	}
+	return m
 }
+
+// Host returns the host of the assignor with this protocol name, or nil.
+func (m *Member) Host(name string) *Host {
+	if i := slices.IndexFunc(m.Hosts, func(h *Host) bool { return h.Name() == name }); i >= 0 {
+		return m.Hosts[i]
+	}
+	return nil
+}
+
+// Attach lets the member measure signals and start rebalances through c. It
+// watches the assignors' policies until ctx ends. A member without a client
+// logs a warning when it needs a rebalance.
+func (m *Member) Attach(ctx context.Context, c Client) {
+	m.client.Store(&c)
+	for _, h := range m.Hosts {
+		watch := h.NewWatch(m.opts.Timeout)
+		watch.CheckSignals = h.checkSignals
+		if c.Describe != nil {
+			watch.Describe = func(ctx context.Context) (*edit.Description, error) { return c.Describe(ctx, h) }
+		}
+
+		h.watch.Store(watch)
+		m.working.Go(func() { watch.Run(ctx) })
+	}
+}
+
+// Joining ends the dry runs on the stable group, because a rebalance begins.
+func (m *Member) Joining() {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.inEffect = nil
+
+	for _, h := range m.Hosts {
+		h.Watch().Joining()
+	}
+	if m.collector != nil {
+		m.collector.joining()
+	}
+}
+
+// Leading lets the next assignment measure signals.
+func (m *Member) Leading() {
+	if m.collector != nil {
+		m.collector.lead()
+	}
+}
+
+// Assigned records the outcome of a rebalance. chosen is nil if the group uses
+// none of the member's assignors. r is the assignment in effect, or nil if
+// another member has computed it.
+//
+// The watch and the collector compare their dry runs with r. They ask for a
+// rebalance if an edited policy or new signal values would move partitions.
+func (m *Member) Assigned(chosen *Host, r *Result) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+
+	// Each of the members that share a strategy in Sarama reports the same
+	// result. A failed assignor's backoff must grow only once for it.
+	if r != nil && r == m.inEffect {
+		return
+	}
+	m.inEffect = r
+
+	var lead *edit.Lead
+	if c := m.client.Load(); c == nil {
+		r = nil // nothing could start a rebalance, or stop the measuring
+	} else if r != nil {
+		lead = r.Lead(func(cause rejoin.Cause, reason string) { c.Rebalance(r.Group.Generation, cause, reason) })
+	}
+
+	for _, h := range m.Hosts {
+		if h != chosen {
+			h.Watch().Unused()
+			continue
+		}
+		m.current.Store(h)
+		h.Watch().Assigned(lead)
+	}
+	if m.collector != nil {
+		m.collector.assigned(r)
+	}
+
+	switch {
+	case m.opts.OnLead == nil:
+	case r == nil:
+		m.opts.OnLead(nil)
+	default:
+		m.opts.OnLead(&r.Assignment)
+	}
+}
+
+// Policy returns the status of the group's policy, or nil if it cannot change.
+func (m *Member) Policy() *edit.Status {
+	if h := m.current.Load(); h != nil {
+		return h.Watch().Status()
+	}
+	return nil
+}
+
+// Stop ends the measuring for good. The hooks still run, because a client may
+// yet finish a rebalance.
+func (m *Member) Stop() { m.stop() }
+
+// Close stops measuring and calling hooks. Call it once the contexts of Attach
+// and StartPlugins have ended. It gives a signal's function grace to return.
+func (m *Member) Close(grace time.Duration) {
+	m.Stop()
+	m.collector.assigned(nil)
+
+	ctx, cancel := context.WithTimeout(context.Background(), grace)
+	defer cancel()
+	_, err := guard.Await(ctx, func() (any, error) {
+		m.collector.working.Wait()
+		m.working.Wait()
+		return nil, nil
+	})
+	if err != nil {
+		m.Logger().Error("a signal's function did not return after its context was cancelled")
+	}
+	m.hooks.Close()
+}
+
+// Logger returns the member's logger. It names the group if there is a client.
+func (m *Member) Logger() *slog.Logger {
+	if c := m.client.Load(); c != nil {
+		return m.ungroupedLogger().With("group", c.Group)
+	}
+	return m.ungroupedLogger()
+}
+
+func (m *Member) ungroupedLogger() *slog.Logger { return cmp.Or(m.opts.Logger, slog.Default()) }

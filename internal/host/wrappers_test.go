@@ -16,9 +16,7 @@ import (
 	"github.com/rogpeppe/go-internal/diff"
 
 	"github.com/assignkit/assignkit/internal/group/protocol"
-	"github.com/assignkit/assignkit/internal/guard"
 	"github.com/assignkit/assignkit/internal/host"
-	"github.com/assignkit/assignkit/internal/host/describe"
 	"github.com/assignkit/assignkit/internal/host/edit"
 	"github.com/assignkit/assignkit/internal/host/round"
 	"github.com/assignkit/assignkit/internal/testkit/tune"
@@ -75,11 +73,9 @@ func newLeader(t *testing.T, a strategy.Assignor, timeout time.Duration) *leader
 		{ID: "gold", Topics: []string{"t"}, Labels: map[string]string{"tier": "gold"}},
 		{ID: "plain", Topics: []string{"t"}, Labels: map[string]string{"tier": "plain"}},
 	}}
-	chain := describe.Assignor(a).With(func(f *strategy.FallbackAssignor) { f.Logger = silent })
-	l.host = host.New(chain, host.Options{
-		Timeout: timeout, Log: func() *slog.Logger { return silent }, Call: guard.Call,
-		OnFailure: func(f strategy.Failure) { l.note("%s fails (%s), then %s", f.Assignor, f.Cause, f.Next) },
-	})
+	options := host.Options{Timeout: timeout, Logger: silent}
+	options.OnFailure = func(f strategy.Failure) { l.note("%s fails (%s), then %s", f.Assignor, f.Cause, f.Next) }
+	l.host = host.NewMember(t.Context(), []strategy.Assignor{a}, options).Hosts[0]
 	l.watch = l.host.NewWatch(timeout)
 	return l
 }

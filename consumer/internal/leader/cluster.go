@@ -26,8 +26,9 @@ type cluster struct {
 	addrs  map[int32]string
 }
 
-func newCluster(opts *Options) *cluster {
-	return &cluster{opts: opts, askers: map[int32]*transport.Asker{}, addrs: map[int32]string{}}
+// Connect implements [host.Client.Connect].
+func (p *Planner) Connect() (host.Cluster, error) {
+	return &cluster{opts: p.opts, askers: map[int32]*transport.Asker{}, addrs: map[int32]string{}}, nil
 }
 
 func (c *cluster) timeout() time.Duration { return host.MeasureTimeout(&c.opts.Signals) }

@@ -32,7 +32,7 @@ func (p *Planner) CheckInherited(ctx context.Context, name, memberID string) err
 		return errRebalancing
 	}
 
-	h := p.byName[name]
+	h := p.opts.Member.Host(name)
 	return p.opts.Call(func() error {
 		return checkAssignment(ctx, h.Chain.Root().First, p.groupOf(h, described), described.Members)
 	})

@@ -1,177 +1,59 @@
-// Package leader connects a consumer to the [host.Host] of each of its
-// assignors. It adds the consumer's own hints to assignments, and sends the
-// requests with which the host measures lag and rate.
+// Package leader gives the [host.Member] of a consumer what it needs from the
+// brokers: topics, the group's description, and offsets for lag and rate. It also
+// adds the consumer's own hints to assignments.
 package leader
 
 import (
-	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"log/slog"
-	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/IBM/sarama"
 
 	"github.com/assignkit/assignkit/consumer/internal/groupclient"
-	"github.com/assignkit/assignkit/consumer/internal/shutdown"
 	"github.com/assignkit/assignkit/consumer/internal/starts"
 	"github.com/assignkit/assignkit/consumer/internal/topics"
-	"github.com/assignkit/assignkit/consumer/internal/wait"
 	"github.com/assignkit/assignkit/internal/group/handover"
 	"github.com/assignkit/assignkit/internal/group/protocol"
 	"github.com/assignkit/assignkit/internal/group/succession"
-	"github.com/assignkit/assignkit/internal/group/workload"
 	"github.com/assignkit/assignkit/internal/host"
-	"github.com/assignkit/assignkit/internal/host/describe"
-	"github.com/assignkit/assignkit/internal/host/diagnose"
-	"github.com/assignkit/assignkit/internal/host/edit"
-	"github.com/assignkit/assignkit/internal/loglimit"
 	"github.com/assignkit/assignkit/strategy"
 )
-
-// HookTimeout bounds the wait for an assignor's hook.
-const HookTimeout = 2 * time.Second
 
 // checkTimeout bounds the leader's wait for committed offsets.
 const checkTimeout = time.Second
 
 // Options configure a [Planner].
 type Options struct {
-	Group            string
-	Assignors        []strategy.Assignor
-	AssignTimeout    time.Duration
-	AssignorLogger   *slog.Logger // the logger for fallback assignors that have none of their own
-	RebalanceTimeout time.Duration
-	HandOver         *handover.Timing // nil if hand-over is off
-	Signals          strategy.Signals
-	UserData         []byte // for an assignor without its own
+	Group         string
+	AssignTimeout time.Duration
+	HandOver      *handover.Timing // nil if hand-over is off
+	Signals       strategy.Signals
 
+	Member *host.Member
 	Sarama *sarama.Config
 	Topics *topics.Watcher
 	Starts *starts.Tracker
 	Client *groupclient.Client
 	Log    *slog.Logger
 
-	// LoadReports reads all members' load reports. It is nil if this member
-	// does not measure load.
-	LoadReports func(context.Context) (workload.Reports, error)
-
 	// Call runs the application's code, and returns a panic as an error.
 	Call func(func() error) error
 	// SpecOf names an assignor for events and traces.
 	SpecOf func(strategy.Assignor) string
-	// RebalanceIn returns a function that asks for a rebalance, if the group is
-	// still in the given generation.
-	RebalanceIn func(generation int32) host.Rebalance
-
-	Events
-
-	failures *loglimit.Limit
 }
 
-// Events are the notifications that a [Planner] sends. They must not block.
-type Events struct {
-	AssignorFailed func(strategy.Failure)
-	SignalMissing  func(host.MissingSignal)
-	SignalTrouble  func(signal string, err error) // a nil err means that the signal has recovered
-}
-
-// A Planner runs the assignors of one member. It is safe for concurrent use.
+// A Planner computes the assignments of a consumer that leads its group. It is
+// safe for concurrent use.
 type Planner struct {
-	opts      *Options
-	hosts     []*hosted                  // in the order of opts.Assignors
-	byName    map[string]*hosted         // by protocol name
-	current   atomic.Pointer[edit.Watch] // that of the group's assignor
-	hooks     *host.Queue
-	collector *host.Collector
-	watching  sync.WaitGroup
-	required  atomic.Pointer[requirement]
-
-	suppliers     []supplier      // of the user data that is refreshed; only hooks use it
-	pluginContext context.Context // set by StartPlugins if there are any
-	awaited       atomic.Int32    // plugins with user data whose first start has not ended
+	opts     *Options
+	required atomic.Pointer[requirement]
 }
 
-// hosted is an assignor, with the watch on its policy.
-type hosted struct {
-	*host.Host
-	watch *edit.Watch
-}
-
-var errNoLoad = errors.New("consumer: no assignor used load when the member was created; restart the members")
-
-// New returns a planner that stops measuring signals when ctx is done.
-func New(ctx context.Context, opts Options) *Planner {
-	opts.failures = &loglimit.Limit{}
-	log := func() *slog.Logger { return opts.Log }
-	p := &Planner{
-		opts: &opts, byName: map[string]*hosted{}, hooks: &host.Queue{Timeout: HookTimeout, Log: log},
-	}
-	p.collector = host.NewCollector(ctx, host.CollectorOptions{
-		Signals: opts.Signals, Connect: func() (host.Cluster, error) { return newCluster(&opts), nil },
-		LoadReports: opts.LoadReports, NoLoad: errNoLoad,
-		Call: opts.Call, Missing: opts.SignalMissing, Trouble: opts.SignalTrouble,
-	})
-
-	for _, a := range opts.Assignors {
-		chain := describe.Assignor(a).With(func(f *strategy.FallbackAssignor) {
-			f.Logger = cmp.Or(f.Logger, opts.AssignorLogger)
-		})
-		h := &hosted{Host: host.New(chain, host.Options{
-			Timeout: opts.AssignTimeout, Hooks: p.hooks, Collector: p.collector, UserData: opts.UserData,
-			RunsForeign: true,
-			Log:         log, Limit: opts.failures.Allow, Call: opts.Call, OnFailure: opts.AssignorFailed,
-		})}
-		h.LimitWait(opts.RebalanceTimeout) // heartbeats keep the session alive meanwhile
-		p.watchPolicy(h)
-		p.hosts = append(p.hosts, h)
-		p.byName[h.Name()] = h
-	}
-	return p
-}
-
-// Lead notifies the planner that the member leads its group. Call it before
-// Plan.
-func (p *Planner) Lead() { p.collector.Lead() }
-
-// SettledTopics is [host.Collector.SettledTopics].
-func (p *Planner) SettledTopics() []strategy.Topic { return p.collector.SettledTopics() }
-
-// FailingSignals is [host.Collector.Failing].
-func (p *Planner) FailingSignals() []string { return p.collector.Failing() }
-
-// Joining notifies the planner that a rebalance has begun.
-func (p *Planner) Joining() {
-	p.current.Load().Joining()
-	p.collector.Joining()
-}
-
-// Assigned records the group's assignor, and the [Plan] whose assignment is now
-// in effect. Pass nil if another member computed the assignment.
-func (p *Planner) Assigned(assignorName string, plan *Plan) {
-	p.followPolicy(assignorName, plan)
-	if plan == nil {
-		p.collector.Assigned(nil)
-	} else {
-		p.collector.Assigned(plan.Result)
-	}
-}
-
-// Close stops measuring and calling hooks. It waits only briefly for the
-// application's code.
-func (p *Planner) Close() {
-	p.collector.Assigned(nil)
-	p.watching.Go(p.collector.Wait)
-	select {
-	case <-wait.Done(&p.watching):
-	case <-time.After(shutdown.Grace):
-		p.opts.Log.Error("a signal's function did not return after its context was cancelled")
-	}
-	p.hooks.Close()
-}
+// New returns a planner.
+func New(opts Options) *Planner { return &Planner{opts: &opts} }
 
 // A Request holds the group's state from the leader's JoinGroup response.
 type Request struct {
@@ -195,15 +77,13 @@ type Response struct {
 func (p *Planner) Plan(ctx context.Context, req Request) (result Response) {
 	opts := p.opts
 
-	assignor := p.byName[req.Protocol]
+	assignor := opts.Member.Host(req.Protocol)
 	if assignor == nil {
 		result.Err = fmt.Errorf("consumer: the group chose assignor %q, which this member did not offer", req.Protocol)
 		return result
 	}
 
-	// A half-written policy file must not decide the assignment.
-	assignor.watch.AwaitComplete(ctx, opts.AssignTimeout)
-
+	assignor.AwaitPolicy(ctx)
 	ctx, cancel := context.WithTimeout(ctx, opts.AssignTimeout+opts.Signals.Timeout+topics.RequestTimeout)
 	defer cancel()
 	join := assignor.Decode(req.Members)
@@ -215,19 +95,13 @@ func (p *Planner) Plan(ctx context.Context, req Request) (result Response) {
 
 	decided, err := assignor.Assign(ctx, host.Request{
 		Join: join, Group: join.Group(opts.Group, req.Generation, req.Leader, found),
-		Rollouts: succession.RolloutsOf(join), HandOver: opts.HandOver, Watch: assignor.watch,
+		Rollouts: succession.RolloutsOf(join), HandOver: opts.HandOver,
 	})
 	if err != nil {
 		result.Err = fmt.Errorf("consumer: %w", err)
 		return result
 	}
 	result.Plan = newPlan(assignor, decided, opts.SpecOf)
-	if len(decided.Missing) > 0 {
-		opts.Log.Warn(diagnose.MissingMessage, "assignor", req.Protocol, "inputs", decided.Missing)
-	}
-	if decided.Split.Units > 0 {
-		opts.Log.With("assignor", req.Protocol).Warn(diagnose.SplitMessage, decided.Split.LogArgs()...)
-	}
 
 	hints := p.addHints(join, decided)
 	result.Assignments, result.Err = join.EncodeAssignments(req.Generation, decided.Sent, hints)

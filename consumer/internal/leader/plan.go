@@ -18,10 +18,10 @@ type Plan struct {
 	DecidedBy strategy.Assignor // By, with the group's rebalance protocol
 	Spec      string            // the specification or name of By
 
-	assignor *hosted
+	assignor *host.Host
 }
 
-func newPlan(assignor *hosted, decided *host.Result, specOf func(strategy.Assignor) string) *Plan {
+func newPlan(assignor *host.Host, decided *host.Result, specOf func(strategy.Assignor) string) *Plan {
 	// The protocol name stays if describing the assignor panics.
 	p := &Plan{Result: decided, Spec: assignor.Name(), assignor: assignor}
 	assignor.Guard("describing an assignor", func() error {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/assignkit/assignkit/consumer/internal/groupclient"
 	"github.com/assignkit/assignkit/internal/group/workload"
+	"github.com/assignkit/assignkit/internal/host"
 	"github.com/assignkit/assignkit/internal/host/round"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -30,14 +31,14 @@ func (p *Planner) Required(ctx context.Context, group *groupclient.Description) 
 	if last == nil {
 		last = &requirement{}
 	}
-	h := p.byName[group.Assignor]
+	h := p.opts.Member.Host(group.Assignor)
 	if h == nil || time.Since(last.at) < requirementLife && reflect.DeepEqual(group, last.group) {
 		return last.members
 	}
 
 	next := &requirement{group: group, members: last.members, at: time.Now()}
 	h.Guard("reading the constraints for the members needed", func() error {
-		members, err := p.require(h.watch.Pin(h.Chain.Context(ctx)), h, group)
+		members, err := p.require(h.Watch().Pin(h.Chain.Context(ctx)), h, group)
 		if err == nil {
 			next.members = members
 		}
@@ -47,7 +48,7 @@ func (p *Planner) Required(ctx context.Context, group *groupclient.Description) 
 	return next.members
 }
 
-func (p *Planner) require(ctx context.Context, h *hosted, group *groupclient.Description) (int, error) {
+func (p *Planner) require(ctx context.Context, h *host.Host, group *groupclient.Description) (int, error) {
 	a := h.Chain.Root().First
 	if strategy.ConstrainerOf(a) == nil {
 		return 0, nil

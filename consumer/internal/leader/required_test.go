@@ -10,6 +10,7 @@ import (
 
 	"github.com/assignkit/assignkit/consumer/internal/groupclient"
 	"github.com/assignkit/assignkit/consumer/internal/topics"
+	"github.com/assignkit/assignkit/internal/host"
 	"github.com/assignkit/assignkit/strategies/sticky"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -23,10 +24,10 @@ func (unreadable) Constraints(context.Context, *strategy.Table) (strategy.Constr
 // Otherwise an autoscaler would remove members that the constraints need.
 func TestRequiredOutlastsUnreadableConstraints(t *testing.T) {
 	a := sticky.Assignor{Within: unreadable{}}
-	p := New(t.Context(), Options{
-		Assignors: []strategy.Assignor{a}, Log: slog.New(slog.DiscardHandler),
+	silent := host.Options{Logger: slog.New(slog.DiscardHandler)}
+	p := New(Options{
+		Member: host.NewMember(t.Context(), []strategy.Assignor{a}, silent),
 		Topics: &topics.Watcher{Cache: topics.NewCache(sarama.NewConfig(), nil, nil)},
-		Call:   func(f func() error) error { return f() },
 	})
 	p.required.Store(&requirement{members: 3})
 	if got := p.Required(t.Context(), &groupclient.Description{Assignor: a.Name()}); got != 3 {

@@ -30,6 +30,7 @@ import (
 	"github.com/assignkit/assignkit/consumer/internal/wait"
 	"github.com/assignkit/assignkit/internal/group/membership"
 	"github.com/assignkit/assignkit/internal/group/wire"
+	"github.com/assignkit/assignkit/internal/host"
 	"github.com/assignkit/assignkit/internal/loglimit"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -94,6 +95,7 @@ type Parts struct {
 	Client      *groupclient.Client
 	Topics      *topics.Watcher
 	Starts      *starts.Tracker
+	Assignors   *host.Member
 	Planner     *leader.Planner
 	Table       *partition.Table
 	Committer   *commit.Committer
@@ -129,8 +131,8 @@ type Loop struct {
 	commits      map[uint64]func([]wire.Code)
 	lastCommitID uint64
 	tagger       leaderepoch.Tagger
-	lastUserData atomic.Uint64          // counts the assignments and subscriptions that outdate user data
-	awaitNotify  atomic.Pointer[func()] // waits for the assignor's latest OnAssignment hook
+	lastUserData atomic.Uint64                   // counts the assignments and subscriptions that outdate user data
+	notified     atomic.Pointer[<-chan struct{}] // closed after the assignor's latest OnAssignment hook
 
 	callback       *membership.Callback // the running callback, or nil
 	cancelCallback context.CancelCauseFunc

@@ -7,6 +7,7 @@ import (
 	"github.com/assignkit/assignkit/internal/group/membership"
 	"github.com/assignkit/assignkit/internal/group/protocol"
 	"github.com/assignkit/assignkit/internal/group/rejoin"
+	"github.com/assignkit/assignkit/internal/host"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -87,7 +88,7 @@ func isJoining(s membership.State) bool {
 func (l *Loop) trackRebalance(assigned *membership.Assigned) {
 	r, joining := &l.rebalances, isJoining(l.Status().State)
 	if r.current == nil && joining {
-		l.parts.Planner.Joining()
+		l.parts.Assignors.Joining()
 		l.beginRebalance(l.newRebalance())
 	}
 	if assigned != nil {
@@ -147,7 +148,11 @@ func (l *Loop) noteAssignment(a *membership.Assigned) {
 	}
 	all.plan = nil
 
-	l.parts.Planner.Assigned(a.Protocol, r.Plan)
+	var result *host.Result
+	if r.Plan != nil {
+		result = r.Plan.Result
+	}
+	l.parts.Assignors.Assigned(l.parts.Assignors.Host(a.Protocol), result)
 }
 
 // endOvertaken ends the rebalances that a newer assignment superseded while a

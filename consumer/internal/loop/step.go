@@ -12,6 +12,7 @@ import (
 	"github.com/assignkit/assignkit/internal/group/membership"
 	"github.com/assignkit/assignkit/internal/group/protocol"
 	"github.com/assignkit/assignkit/internal/group/wire"
+	"github.com/assignkit/assignkit/internal/host"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -59,17 +60,18 @@ func (l *Loop) try(in membership.Input) membership.Output {
 	}
 
 	if assigned := out.Assigned; assigned != nil {
-		hints, _, _ := protocol.DecodeUserData(assigned.UserData) // the planner logs decoding errors
+		hints, _, _ := protocol.DecodeUserData(assigned.UserData) // the host logs decoding errors
 		parts.Topics.Delegate(hints.Watched)
 		parts.Starts.Adopt(&hints)
 
-		// Callbacks wait for the assignor's hook, so the wait is stored before
+		// Callbacks wait for the assignor's hook, so its channel is stored before
 		// runCallback starts one.
-		await := parts.Planner.Notify(assigned.Protocol, strategy.Received{
-			Generation: assigned.Generation, Member: status.MemberID,
-			Partitions: strategy.ByTopic(assigned.Partitions), UserData: assigned.UserData,
-		})
-		l.awaitNotify.Store(&await)
+		if h := parts.Assignors.Host(assigned.Protocol); h != nil { // it is nil if the broker has assigned
+			l.notified.Store(new(h.Notify(strategy.Received{
+				Generation: assigned.Generation, Member: status.MemberID,
+				Partitions: strategy.ByTopic(assigned.Partitions), UserData: assigned.UserData,
+			})))
+		}
 		if assigned.Inherited {
 			go l.checkInherited(assigned.Protocol, status.MemberID)
 		}
@@ -240,12 +242,11 @@ func (l *Loop) prefetch(coming []strategy.TopicPartition, cb *membership.Callbac
 
 // compute computes an assignment, on a goroutine of its own.
 func (l *Loop) compute(c *membership.Compute) {
-	planner := l.parts.Planner
-	planner.Lead()
+	l.parts.Assignors.Leading()
 	l.rebalances.planning(c)
 
 	go func() {
-		r := planner.Plan(l.opts.Shutdown.Callbacks, leader.Request{
+		r := l.parts.Planner.Plan(l.opts.Shutdown.Callbacks, leader.Request{
 			Generation: c.Generation, Protocol: c.Protocol, Leader: c.Leader, Members: c.Members,
 		})
 
@@ -298,8 +299,8 @@ func (l *Loop) send(requests []membership.Request, status *membership.Status) {
 // AwaitNotify waits until the assignor's latest OnAssignment hook has returned
 // or timed out. Any goroutine may call it.
 func (l *Loop) AwaitNotify() {
-	if await := l.awaitNotify.Load(); await != nil {
-		(*await)()
+	if done := l.notified.Load(); done != nil {
+		l.parts.Assignors.AwaitHook(*done)
 	}
 }
 
@@ -313,7 +314,7 @@ func (l *Loop) requestUserData(refresh bool) {
 	number := l.lastUserData.Load()
 	current := func() bool { return number == l.lastUserData.Load() }
 
-	l.parts.Planner.UserData(refresh, current, func(data leader.UserData) {
+	l.parts.Assignors.RequestUserData(refresh, current, l.parts.Topics.Subscribed, func(data host.UserData) {
 		l.Post(func() {
 			if current() {
 				l.step(membership.UserData(data))
@@ -323,7 +324,7 @@ func (l *Loop) requestUserData(refresh bool) {
 		})
 	})
 
-	if l.parts.Planner.HookHangs() {
+	if l.parts.Assignors.HookHangs() {
 		l.step(membership.UserData{})
 	}
 }

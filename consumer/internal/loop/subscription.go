@@ -49,7 +49,7 @@ func (l *Loop) updateTopics() {
 	if changed {
 		l.requestUserData(false)
 	}
-	if complete && !l.parts.Planner.AwaitsPlugins() {
+	if complete && !l.parts.Assignors.AwaitsSuppliers() {
 		l.start()
 	}
 }

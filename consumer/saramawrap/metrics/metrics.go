@@ -19,6 +19,7 @@ import (
 	"github.com/assignkit/assignkit/consumer/internal/groupmetrics"
 	"github.com/assignkit/assignkit/consumer/internal/saramahost/record"
 	"github.com/assignkit/assignkit/internal/group/rejoin"
+	"github.com/assignkit/assignkit/internal/host"
 	"github.com/assignkit/assignkit/internal/host/edit"
 )
 
@@ -46,7 +47,6 @@ type slot = record.Slot
 func New(cfg Config) *Collector {
 	labels := groupmetrics.NewLabels(cfg.Group, cfg.Client)
 	m := &member{Set: groupmetrics.New(labels, rejoin.Causes), group: cfg.Group}
-	m.failing = func() []string { return nil }
 	return &Collector{slot: record.NewSlot(m), member: m}
 }
 
@@ -66,8 +66,8 @@ func (c *Collector) Collect(out chan<- prometheus.Metric) {
 	var policy *edit.Status
 	var failing []string
 	if m.isOpenLocked() {
-		policy = m.policy()
-		failing = m.failing()
+		policy = m.hosts.Policy()
+		failing = m.hosts.Collector().Failing()
 	} else { // nothing else would end an alert for the last assignment
 		m.Assigned(nil)
 		m.Replaced(false)
@@ -84,21 +84,14 @@ type member struct {
 	*groupmetrics.Set
 	group string
 
-	mu      sync.Mutex
-	open    context.Context // of the group that it serves; nil before the first
-	policy  func() *edit.Status
-	failing func() []string // returns the signals that fail
-}
-
-func (m *member) WatchSignals(failing func() []string) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	m.failing = failing
+	mu    sync.Mutex
+	open  context.Context // of the group that it serves; nil before the first
+	hosts *host.Member
 }
 
 func (m *member) isOpenLocked() bool { return m.open != nil && m.open.Err() == nil }
 
-func (m *member) Serve(ctx context.Context, group string, policy func() *edit.Status) error {
+func (m *member) Serve(ctx context.Context, group string, hosts *host.Member) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	switch {
@@ -108,6 +101,6 @@ func (m *member) Serve(ctx context.Context, group string, policy func() *edit.St
 		return fmt.Errorf("the Metrics already serve an open member of group %q; "+
 			"give each its own collector and metrics.Config.Client", group)
 	}
-	m.open, m.policy = ctx, policy
+	m.open, m.hosts = ctx, hosts
 	return nil
 }

@@ -6,6 +6,7 @@ import (
 	"hash/fnv"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -17,7 +18,11 @@ type Joiner struct {
 
 	Self UserData // without lists of partitions
 	// Previous is the last assignment of a member that has revoked it.
-	Previous             Previous
+	Previous Previous
+	// Dated sends the generation of Previous even if that has no partitions.
+	Dated    bool
+	Siblings []Sibling // UserData fails if they do not fit
+
 	Releasing, Expecting []strategy.TopicPartitions
 	// Preparation describes the member's preparations in at most room bytes. It
 	// may be nil.
@@ -49,6 +54,9 @@ func (j *Joiner) envelope() ([]byte, error) {
 	if !fields.Fits(fields.Assignor) {
 		fields.Baselines = nil
 	}
+	if !fields.Fits(fields.Assignor) {
+		fields.Reassign, fields.Started = false, time.Time{}
+	}
 	data, err := fields.AppendBinary(nil)
 	if err != nil {
 		return nil, err
@@ -68,11 +76,15 @@ func (j *Joiner) envelope() ([]byte, error) {
 
 	// The generation of the last assignment takes 4 bytes.
 	room := MaxUserData - len(data)
-	if len(j.Previous.Partitions) > 0 {
+	if len(j.Previous.Partitions) > 0 || j.Dated && j.Previous.Generation != strategy.NoGeneration {
 		fields.Previous = &Previous{
 			Generation: j.Previous.Generation, Partitions: Fit(j.Previous.Partitions, room-4),
 		}
 	}
+	if !fields.Fits(fields.Assignor) {
+		fields.Previous = nil
+	}
+	fields.Siblings = j.Siblings
 
 	// Outgoing partitions may fill the space, unless incoming ones need their
 	// half.

@@ -54,7 +54,7 @@ type Watch struct {
 	// The assignment in effect. Dry runs that confirm it update these fields.
 	// Each rebalance replaces lead, so a dry run that began with another is stale.
 	lead     *Lead              // nil on a follower, and during a rebalance
-	joining  bool               // between Joining and Assigned
+	joining  bool               // from Joining or Unused until Assigned
 	failures []strategy.Failure // of the assignors before the one that decided; nil on a follower
 	unread   error              // lists the partitions that it leaves unread by mistake
 
@@ -229,6 +229,21 @@ func (w *Watch) Joining() {
 	defer w.mu.Unlock()
 	w.lead, w.joining = nil, true
 	w.cancel()
+}
+
+// Unused records a rebalance in which the group has chosen another assignor. No
+// dry run can judge an edit then, so edits wait until the group chooses this
+// assignor again.
+func (w *Watch) Unused() {
+	if w == nil {
+		return
+	}
+
+	w.Joining()
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.edits.noteFollowed()
+	w.failures, w.unread = nil, nil
 }
 
 // Assigned records the outcome of a rebalance, and cancels the dry run that

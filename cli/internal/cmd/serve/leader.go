@@ -40,7 +40,7 @@ func (s *server) assignForLeader(ctx context.Context, request *pipe.Request) ([]
 	// be half-written.
 	led := s.leading(request)
 	led.watch.AwaitComplete(ctx, request.Timeout/4)
-	result, err := s.host.Assign(ctx, host.Request{Join: join, Group: group, Watch: led.watch})
+	result, err := s.host.Lead(ctx, host.Request{Join: join, Group: group, Watch: led.watch})
 	if err != nil {
 		return nil, err
 	}
@@ -59,7 +59,7 @@ func (s *server) assignForLeader(ctx context.Context, request *pipe.Request) ([]
 
 	userData, err := s.host.EncodeUserData(result)
 	list := assignments(request, &result.Assignment, userData)
-	if s.host.Cooperative() {
+	if s.host.Cooperative {
 		// The Java client rejects an assignment that moves a partition while
 		// another member still claims it.
 		n := withholdClaimed(request, list)

@@ -63,15 +63,16 @@ func (s *server) respondToMember(ctx context.Context, body []byte) (response pip
 // userData encodes the member's user data for JoinGroup. It omits the member's
 // last assignment, which the Java assignor adds.
 func (s *server) userData(q *pipe.MemberRequest, self *protocol.UserData) ([]byte, error) {
-	member, err := host.NewAdapter(s.assignor,
-		host.AdapterOptions{Labels: self.Labels, Capacity: self.Capacity, Timeout: q.Timeout * 3 / 4, Logger: s.log})
+	options := host.Options{Labels: self.Labels, Capacity: self.Capacity, Timeout: q.Timeout * 3 / 4, Logger: s.log}
+	member, err := host.NewBlocking(options, s.assignor)
 	if err != nil {
 		return nil, err
 	}
-	if member.Name() == protocol.StickyName {
+	h := member.Hosts[0]
+	if h.Name() == protocol.StickyName {
 		if self.Conversion == protocol.ConversionAllowed {
 			err = fmt.Errorf("assignkit.conversion=allow cannot work with the protocol %q, whose assignments have "+
-				"user data; use sticky?cooperative", member.Name())
+				"user data; use sticky?cooperative", h.Name())
 		}
 		return nil, err
 	}
@@ -81,19 +82,15 @@ func (s *server) userData(q *pipe.MemberRequest, self *protocol.UserData) ([]byt
 		// or have restarted.
 		earlier, _, err := protocol.DecodeUserData(q.LastJoin)
 		if err == nil {
-			err = member.SetAssignorData(earlier.Assignor)
+			err = h.SetAssignorData(earlier.Assignor)
 		}
-		member.Skipped("last join", err)
+		h.Skipped("last join", err)
+		self.Assignor = h.AssignorData(q.Topics)
 
-		u, _, err := protocol.DecodeUserData(member.JoinData(host.Joining{Topics: q.Topics}))
-		if err != nil {
-			return nil, err
-		}
-		self.Assignor = u.Assignor
 		// Only a join has the version, because the jar keeps other responses.
-		host.SetPolicy(self, member.NewWatch(0, "group", q.Group))
+		self.Policy = h.NewWatch(0).Reported()
 	}
-	return self.AppendBinary(nil)
+	return (&protocol.Joiner{Self: *self}).UserData()
 }
 
 // notify waits for the hook, as the jar restarts a process that hangs.

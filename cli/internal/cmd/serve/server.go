@@ -23,7 +23,7 @@ import (
 // A server responds to one request at a time.
 type server struct {
 	assignor strategy.Assignor
-	host     *host.Adapter   // runs the assignor for groups that use the classic protocol
+	host     *host.Host      // runs the assignor for groups that use the classic protocol
 	inputs   diagnose.Inputs // tracks warnings about inputs that the broker does not provide
 	splits   diagnose.Splits // of the groups that the broker assigns
 	table    *membertable.File
@@ -43,11 +43,11 @@ type server struct {
 // start prepares the assignor, so that the first request does not wait for it.
 func (s *server) start(ctx context.Context) (*pipe.Greeting, error) {
 	describe.LogTo(s.assignor, s.log)
-	var err error
-	s.host, err = host.NewAdapter(s.assignor, host.AdapterOptions{Logger: s.log})
+	member, err := host.NewBlocking(host.Options{Logger: s.log}, s.assignor)
 	if err != nil {
 		return nil, &cmdutil.UsageError{Err: err}
 	}
+	s.host = member.Hosts[0]
 	if err := s.startPlugins(ctx); err != nil {
 		return nil, err
 	}
@@ -55,7 +55,7 @@ func (s *server) start(ctx context.Context) (*pipe.Greeting, error) {
 	_, provides := strategy.As[strategy.UserDataProvider](s.assignor)
 	_, listens := strategy.As[strategy.Notifier](s.assignor)
 	return &pipe.Greeting{
-		Protocol: s.host.Name(), Cooperative: s.host.Cooperative(),
+		Protocol: s.host.Name(), Cooperative: s.host.Cooperative,
 		Hooks: provides || listens, Polls: describe.CanChange(s.assignor),
 	}, nil
 }

@@ -17,9 +17,9 @@ import (
 )
 
 // logging returns options whose logger writes to a new log.
-func logging() (host.AdapterOptions, *apitest.Log) {
+func logging() (host.Options, *apitest.Log) {
 	logged := &apitest.Log{}
-	return host.AdapterOptions{Logger: slog.New(slog.NewTextHandler(logged, nil))}, logged
+	return host.Options{Logger: slog.New(slog.NewTextHandler(logged, nil))}, logged
 }
 
 func wantLogged(t *testing.T, logged *apitest.Log, want string) {

@@ -15,26 +15,27 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// Plan runs the assignor. The plan lists every member, even those without
-// partitions. It fails if the group is invalid, and with [ErrLookup].
-func (s *Strategy) Plan(
+// Lead runs the assignor for Sarama's Plan. The plan lists every member, even
+// those without partitions. The result is for [host.Member.Assigned]. Lead fails
+// if the group is invalid, and with [ErrLookup].
+func (s *Strategy) Lead(
 	members map[string]sarama.ConsumerGroupMemberMetadata, topics map[string][]int32,
-) (sarama.BalanceStrategyPlan, error) {
+) (sarama.BalanceStrategyPlan, *host.Result, error) {
 	instances, err := s.instanceIDs()
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	list, sparse := listTopics(topics)
 	list, err = s.withRacks(list, !s.GroupsClient)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 
 	join := s.decode(members, instances)
 	group := join.Group(s.Group, join.NextGeneration(s.Host.Previous().Generation), s.leader(join, members), list)
-	result, err := s.Host.Assign(context.Background(), host.Request{Join: join, Group: group})
+	result, err := s.Host.Lead(context.Background(), host.Request{Join: join, Group: group})
 	if err != nil {
-		return nil, fmt.Errorf("saramawrap: %w", err)
+		return nil, nil, fmt.Errorf("saramawrap: %w", err)
 	}
 	assignment := result.Assignment
 
@@ -43,9 +44,7 @@ func (s *Strategy) Plan(
 	sent, err := s.Host.EncodeUserData(result)
 	s.Host.Skipped("assignment", err)
 	s.mu.Lock()
-	s.last = result
 	s.sent = sent
-	s.led = true
 	s.mu.Unlock()
 
 	plan := make(sarama.BalanceStrategyPlan, len(members))
@@ -64,7 +63,7 @@ func (s *Strategy) Plan(
 			plan.Add(id, tp.Topic, partitions...)
 		}
 	}
-	return plan, nil
+	return plan, result, nil
 }
 
 // decode converts the metadata that Sarama has parsed.

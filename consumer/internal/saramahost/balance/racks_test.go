@@ -39,12 +39,12 @@ func (c hungClient) Replicas(string, int32) ([]int32, error) {
 }
 
 // The rules need the racks of members and partitions.
-func withZones(t *testing.T, client sarama.Client, logged *strings.Builder) *balance.Strategy {
+func withZones(t *testing.T, client sarama.Client, logged *strings.Builder) soleMember {
 	zones, err := rules.Parse("zones.yaml", []byte("name: zones\neligible: member.rack in partition.racks"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := newStrategy(t, zones, host.AdapterOptions{Logger: slog.New(slog.NewTextHandler(logged, nil))})
+	s := newStrategy(t, zones, host.Options{Logger: slog.New(slog.NewTextHandler(logged, nil))})
 	s.Client = client
 	s.Timeout = time.Second
 	return s

@@ -63,16 +63,33 @@ func (a stubAssignor) OnAssignment(r strategy.Received) {
 // rangeNamed returns a range assignor under another name.
 func rangeNamed(name string) strategy.Assignor { return rangeassign.Assignor{Wire: name} }
 
+// A soleMember completes a strategy for a member that never repeats a join.
+type soleMember struct{ *balance.Strategy }
+
+func (s soleMember) SubscriptionUserData(topics []string) ([]byte, error) {
+	return s.JoinData(host.Joining{Topics: topics}), nil
+}
+
+func (s soleMember) Plan(members groupMetadata, topics map[string][]int32) (sarama.BalanceStrategyPlan, error) {
+	plan, _, err := s.Lead(members, topics)
+	return plan, err
+}
+
+func (s soleMember) OnAssignment(a *sarama.ConsumerGroupMemberAssignment, generation int32) {
+	s.Host.OnAssignment(generation, a.Topics, a.UserData)
+}
+
 // newStrategy returns a strategy without a client.
-func newStrategy(t interface{ Fatal(...any) }, a strategy.Assignor, options host.AdapterOptions) *balance.Strategy {
-	host, err := host.NewAdapter(a, options)
+func newStrategy(t interface{ Fatal(...any) }, a strategy.Assignor, options host.Options) soleMember {
+	member, err := host.NewBlocking(options, a)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return &balance.Strategy{Host: host, Cooperative: host.Cooperative()}
+	h := member.Hosts[0]
+	return soleMember{&balance.Strategy{Host: h, Cooperative: h.Cooperative}}
 }
 
-var quiet = host.AdapterOptions{Logger: slog.New(slog.DiscardHandler)}
+var quiet = host.Options{Logger: slog.New(slog.DiscardHandler)}
 
 // mustPlan calls Plan, and fails the test on an error.
 func mustPlan(

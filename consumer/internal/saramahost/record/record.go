@@ -8,20 +8,41 @@ import (
 	"time"
 
 	"github.com/assignkit/assignkit/internal/host"
-	"github.com/assignkit/assignkit/internal/host/edit"
+	"github.com/assignkit/assignkit/strategy"
 )
 
 // A Recorder counts what happens to a member. Its methods do not block, and are
 // safe for concurrent use.
 type Recorder interface {
-	host.Observer
-	// Serve gives the recorder to a group until ctx ends. policy returns nil if
-	// the group's policy cannot change.
-	Serve(ctx context.Context, group string, policy func() *edit.Status) error
+	// Serve gives the recorder to a member of a group until ctx ends.
+	Serve(ctx context.Context, group string, member *host.Member) error
+	// Assigned gets the assignment in effect, or nil if another member has led.
+	Assigned(*strategy.Assignment)
+	AssignorFailed()
+	SignalFailed()
+	SignalMissing()
 	Rebalanced(cause string, took time.Duration)
 	CallbackReturned(callback string, partitions int, took time.Duration, err error)
 	// Replaced says whether the broker assigns in place of the members' assignor.
 	Replaced(bool)
+}
+
+// Events returns the functions with which a member reports to r, which may be
+// nil.
+func Events(r Recorder) host.Events {
+	if r == nil {
+		return host.Events{}
+	}
+	return host.Events{
+		OnLead:          r.Assigned,
+		OnFailure:       func(strategy.Failure) { r.AssignorFailed() },
+		OnMissingSignal: func(host.MissingSignal) { r.SignalMissing() },
+		OnSignalTrouble: func(_ string, err error) {
+			if err != nil {
+				r.SignalFailed()
+			}
+		},
+	}
 }
 
 // A Source is a type that embeds a [Slot].

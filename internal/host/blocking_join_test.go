@@ -22,8 +22,8 @@ type released struct{ roundrobin.Assignor }
 func (released) PolicyVersion() (string, time.Time, error) { return "v1", time.Time{}, nil }
 
 func TestSubscriptionHasThePolicyVersion(t *testing.T) {
-	h, _ := host.NewAdapter(released{}, quiet)
-	h.Attach(&host.Client{Context: t.Context()})
+	h, _ := newHost(released{}, quiet)
+	h.Member.Attach(t.Context(), host.Client{})
 	u, _, err := protocol.DecodeUserData(h.JoinData(host.Joining{}))
 	if err != nil || u.Policy != "v1" {
 		t.Errorf("Policy = %q, %v, want v1", u.Policy, err)
@@ -47,7 +47,7 @@ func (s slowSupplier) UserData([]string) ([]byte, error) {
 func TestSlowUserDataCostsNoAssignment(t *testing.T) {
 	tune.Bubble(t, func(t *testing.T) {
 		a := slowSupplier{calls: make(chan string, 10)}
-		h, _ := host.NewAdapter(a, quiet)
+		h, _ := newHost(a, quiet)
 
 		began := time.Now()
 		for generation := range int32(2) {
@@ -116,7 +116,7 @@ func TestJoinHasTheLatestUserData(t *testing.T) {
 			if seed%2 == 0 {
 				assignor = strategy.Cooperative(supplier)
 			}
-			h, _ := host.NewAdapter(assignor, quiet)
+			h, _ := newHost(assignor, quiet)
 
 			for generation := range int32(10) {
 				sent, _, _ := protocol.DecodeUserData(h.JoinData(host.Joining{}))

@@ -10,15 +10,26 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/assignkit/assignkit/internal/group/protocol"
 	"github.com/assignkit/assignkit/internal/group/rejoin"
 	"github.com/assignkit/assignkit/internal/host"
+	"github.com/assignkit/assignkit/internal/host/edit"
 	"github.com/assignkit/assignkit/internal/testkit/tune"
 	"github.com/assignkit/assignkit/strategies/sticky"
 	"github.com/assignkit/assignkit/strategy"
 )
+
+// newHost returns the host of a member with one assignor.
+func newHost(a strategy.Assignor, o host.Options) (*host.Host, error) {
+	m, err := host.NewBlocking(o, a)
+	if err != nil {
+		return nil, err
+	}
+	return m.Hosts[0], nil
+}
 
 func member(id string, userData []byte, topics ...string) protocol.JoinMember {
 	s := &protocol.Subscription{Topics: topics, UserData: userData, Generation: strategy.NoGeneration}
@@ -31,27 +42,28 @@ func request(join *protocol.Join, topics ...strategy.Topic) host.Request {
 
 // assign runs one rebalance with the first host as leader. No subscription
 // lists owned partitions.
-func assign(t *testing.T, hosts ...*host.Adapter) *host.Result {
+func assign(t *testing.T, hosts ...*host.Host) *host.Result {
 	var members []protocol.JoinMember
 	for i, h := range hosts {
 		members = append(members, member(strconv.Itoa(i), h.JoinData(host.Joining{}), "t"))
 	}
-	r, err := hosts[0].Assign(t.Context(), request(hosts[0].Decode(members), strategy.Topic{Name: "t", Partitions: 16}))
+	r, err := hosts[0].Lead(t.Context(), request(hosts[0].Decode(members), strategy.Topic{Name: "t", Partitions: 16}))
 	if err != nil {
 		t.Fatal(err)
 	}
+	hosts[0].Member.Assigned(hosts[0], r)
 	return r
 }
 
-var quiet = host.AdapterOptions{Logger: slog.New(slog.DiscardHandler), Eager: true}
+var quiet = host.Options{Logger: slog.New(slog.DiscardHandler), Eager: true}
 
 // Three members have 16 partitions. A sticky assignor must give the newcomer
 // four and move no other, although eager members own nothing when they join.
 func TestFourthEagerMemberMovesFour(t *testing.T) {
 	had := [][]int32{nil, {0, 5, 6, 7, 11, 15}, {1, 2, 8, 12, 14}, {3, 4, 9, 10, 13}}
-	var hosts []*host.Adapter
+	var hosts []*host.Host
 	for _, partitions := range had {
-		h, _ := host.NewAdapter(strategy.Cooperative(sticky.Assignor{}), quiet)
+		h, _ := newHost(strategy.Cooperative(sticky.Assignor{}), quiet)
 		h.OnAssignment(1, map[string][]int32{"t": partitions}, nil)
 		hosts = append(hosts, h)
 	}
@@ -66,7 +78,7 @@ func TestFourthEagerMemberMovesFour(t *testing.T) {
 }
 
 func TestMissingInputsAreNamedOnce(t *testing.T) {
-	h, _ := host.NewAdapter(sticky.Assignor{Locality: true}, quiet)
+	h, _ := newHost(sticky.Assignor{Locality: true}, quiet)
 	first, second := h.Warning(assign(t, h)), h.Warning(assign(t, h))
 	if !strings.HasSuffix(first, ": member.rack, partition.racks") || second != "" {
 		t.Errorf("warned %q, then %q, want the two rack inputs, then nothing", first, second)
@@ -75,7 +87,7 @@ func TestMissingInputsAreNamedOnce(t *testing.T) {
 
 func TestLeaderWarnsOfClassesWhoseSignalIsNotDeclared(t *testing.T) {
 	active := sticky.ClassFunc(func(topic *strategy.Topic) []float64 { return topic.Signals[strategy.SignalActive] })
-	h, _ := host.NewAdapter(sticky.Assignor{Spread: active}, quiet)
+	h, _ := newHost(sticky.Assignor{Spread: active}, quiet)
 
 	got := h.Warning(assign(t, h))
 
@@ -88,8 +100,8 @@ func TestRetriesBackOffAndEnd(t *testing.T) {
 	tune.Bubble(t, func(t *testing.T) {
 		var calls atomic.Int32
 		broken := assignFunc(func(*strategy.Group) strategy.Assignment { calls.Add(1); panic("no") })
-		h, _ := host.NewAdapter(strategy.Cooperative(strategy.Fallback(broken, sticky.Assignor{})), quiet)
-		h.Attach(&host.Client{Context: t.Context(), Rebalance: func(rejoin.Cause, string) {
+		h, _ := newHost(strategy.Cooperative(strategy.Fallback(broken, sticky.Assignor{})), quiet)
+		h.Member.Attach(t.Context(), host.Client{Rebalance: func(int32, rejoin.Cause, string) {
 			t.Error("got a rebalance, want none while the assignor fails")
 		}})
 		assign(t, h)
@@ -98,6 +110,75 @@ func TestRetriesBackOffAndEnd(t *testing.T) {
 		time.Sleep(time.Hour)
 		if calls.Load() != 5 {
 			t.Errorf("%d calls, want those after 0, 2, 6, 14 and 30 s", calls.Load())
+		}
+	})
+}
+
+// The members that share a strategy in Sarama each report the same assignment.
+func TestRepeatedAssignmentKeepsTheBackoff(t *testing.T) {
+	tune.Bubble(t, func(t *testing.T) {
+		var calls atomic.Int32
+		broken := assignFunc(func(*strategy.Group) strategy.Assignment { calls.Add(1); panic("no") })
+		h, _ := newHost(broken, quiet)
+		h.Member.Attach(t.Context(), host.Client{})
+
+		h.Member.Assigned(h, assign(t, h))
+		synctest.Sleep(3 * time.Second)
+
+		if calls.Load() != 2 {
+			t.Errorf("%d calls, want those after 0 and 2 s", calls.Load())
+		}
+	})
+}
+
+// A member must not ask the coordinator for each assignor that it merely offers.
+func TestOnlyTheChosenAssignorsEditIsJudged(t *testing.T) {
+	tune.Bubble(t, func(t *testing.T) {
+		chosen, other := openRules(t, "chosen"), openRules(t, "other")
+		m, _ := host.NewBlocking(quiet, other, chosen)
+		described := make(chan string, 100)
+		m.Attach(t.Context(), host.Client{Describe: func(_ context.Context, h *host.Host) (*edit.Description, error) {
+			described <- h.Name()
+			return nil, edit.ErrNoGroup
+		}})
+
+		chosen.edit("prefer: 1\n")
+		other.edit("prefer: 1\n")
+		for _, h := range slices.Backward(m.Hosts) {
+			m.Assigned(h, nil)
+			synctest.Sleep(time.Minute)
+
+			if n := len(described); n != 1 || <-described != h.Name() {
+				t.Fatalf("the group was described %d times, want once, for the assignor %s", n, h.Name())
+			}
+		}
+	})
+}
+
+func TestFallbackKeepsItsOwnLogger(t *testing.T) {
+	var own, members strings.Builder
+	f := strategy.Fallback(brokenAssignor{func() {}})
+	f.Logger = slog.New(slog.NewTextHandler(&own, nil))
+	h, _ := newHost(f, host.Options{Logger: slog.New(slog.NewTextHandler(&members, nil))})
+
+	assign(t, h)
+
+	if !strings.Contains(own.String(), "error=no") || strings.Contains(members.String(), "error=no") {
+		t.Errorf("the fallback logged %q and the member %q, want the failure in the first only", &own, &members)
+	}
+}
+
+func TestRepeatedFailureOfAHookIsLoggedTenTimesAMinute(t *testing.T) {
+	tune.Bubble(t, func(t *testing.T) {
+		var log strings.Builder
+		h, _ := newHost(brokenAssignor{func() {}}, host.Options{Logger: slog.New(slog.NewTextHandler(&log, nil))})
+
+		for generation := range int32(30) {
+			h.OnAssignment(generation, nil, nil) // the hook panics without partitions
+		}
+
+		if n := strings.Count(log.String(), "notifying an assignor failed"); n != 10 {
+			t.Errorf("the failure was logged %d times, want 10", n)
 		}
 	})
 }
@@ -123,7 +204,7 @@ func TestAssignorMethodsAreGuarded(t *testing.T) {
 		var log strings.Builder
 		f := strategy.Fallback(brokenAssignor{fail})
 		f.OnFailure = func(strategy.Failure) { fail() }
-		h, err := host.NewAdapter(f, host.AdapterOptions{Logger: slog.New(slog.NewTextHandler(&log, nil))})
+		h, err := newHost(f, host.Options{Logger: slog.New(slog.NewTextHandler(&log, nil))})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -133,7 +214,7 @@ func TestAssignorMethodsAreGuarded(t *testing.T) {
 			t.Errorf("the assignor changed the previous partitions to %v, want partition 0", u.Previous)
 		}
 		join := subscribers(h, []string{"t"})
-		r, err := h.Assign(t.Context(), request(join, strategy.Topic{Name: "t", Partitions: 1}))
+		r, err := h.Lead(t.Context(), request(join, strategy.Topic{Name: "t", Partitions: 1}))
 		if err != nil || h.Warning(r) == "" {
 			t.Fatalf("Assign returned %v, want no error, and a warning", err)
 		}

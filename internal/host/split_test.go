@@ -28,7 +28,7 @@ func (numbered) Unit(_ *strategy.Group, _ *strategy.Topic, p int32) string {
 }
 
 // subscribers returns a member for each list of topics.
-func subscribers(h *host.Adapter, lists ...[]string) *protocol.Join {
+func subscribers(h *host.Host, lists ...[]string) *protocol.Join {
 	var members []protocol.JoinMember
 	for i, topics := range lists {
 		members = append(members, member(fmt.Sprint("m", i), nil, topics...))
@@ -74,7 +74,7 @@ func TestLeaderWarnsOfSplitUnitsWhenTheyChange(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			var log strings.Builder
 			logger := slog.New(slog.NewTextHandler(&log, nil))
-			h, err := host.NewAdapter(c.assignor, host.AdapterOptions{Logger: logger})
+			h, err := newHost(c.assignor, host.Options{Logger: logger})
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -82,7 +82,7 @@ func TestLeaderWarnsOfSplitUnitsWhenTheyChange(t *testing.T) {
 			for i, r := range rebalances {
 				log.Reset()
 				topics := []strategy.Topic{{Name: "t", Partitions: r.partitions}, {Name: "u", Partitions: 5}}
-				result, err := h.Assign(t.Context(), request(subscribers(h, r.topics...), topics...))
+				result, err := h.Lead(t.Context(), request(subscribers(h, r.topics...), topics...))
 				if err != nil {
 					t.Fatal(err)
 				}
@@ -103,7 +103,7 @@ func TestLeaderWarnsOfSplitUnitsWhenTheyChange(t *testing.T) {
 
 // BenchmarkAssignUnits assigns 20,000 partitions in units to 200 members.
 func BenchmarkAssignUnits(b *testing.B) {
-	h, err := host.NewAdapter(sticky.Assignor{Within: byNumber}, quiet)
+	h, err := newHost(sticky.Assignor{Within: byNumber}, quiet)
 	if err != nil {
 		b.Fatal(err)
 	}
@@ -115,7 +115,7 @@ func BenchmarkAssignUnits(b *testing.B) {
 	topics := []strategy.Topic{{Name: "t", Partitions: 10000}, {Name: "u", Partitions: 10000}}
 
 	for b.Loop() {
-		if _, err := h.Assign(b.Context(), request(join, topics...)); err != nil {
+		if _, err := h.Lead(b.Context(), request(join, topics...)); err != nil {
 			b.Fatal(err)
 		}
 	}

@@ -39,14 +39,14 @@ func TestResult(t *testing.T) {
 		}
 		return a
 	})
-	h, err := host.NewAdapter(strategy.Fallback(panics, nothing),
-		host.AdapterOptions{Rack: "r", Logger: slog.New(slog.DiscardHandler)})
+	h, err := newHost(strategy.Fallback(panics, nothing),
+		host.Options{Rack: "r", Logger: slog.New(slog.DiscardHandler)})
 	if err != nil {
 		t.Fatal(err)
 	}
 	sent := h.JoinData(host.Joining{})
 	join := h.Decode([]protocol.JoinMember{member("a", sent, "t"), member("b", sent, "t")})
-	r, err := h.Assign(t.Context(), request(join, strategy.Topic{Name: "t", Partitions: 7}))
+	r, err := h.Lead(t.Context(), request(join, strategy.Topic{Name: "t", Partitions: 7}))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -76,7 +76,7 @@ func TestSetRacks(t *testing.T) {
 }
 
 func TestStickyHasNoRoom(t *testing.T) {
-	if _, err := host.NewAdapter(sticky.Assignor{}, host.AdapterOptions{Capacity: 2}); !errors.Is(err, host.ErrSticky) {
+	if _, err := newHost(sticky.Assignor{}, host.Options{Capacity: 2}); !errors.Is(err, host.ErrSticky) {
 		t.Errorf("got %v", err)
 	}
 }
@@ -92,13 +92,13 @@ func (defaulting) Inputs() []string { return []string{strategy.InputOptional + "
 
 func TestOptionalLabelIsMissingOnlyWhereNoMemberCanSendIt(t *testing.T) {
 	for name, want := range map[string]string{"other": "", protocol.StickyName: "member.labels.tier"} {
-		h, err := host.NewAdapter(defaulting{name: name}, host.AdapterOptions{Logger: slog.New(slog.DiscardHandler)})
+		h, err := newHost(defaulting{name: name}, host.Options{Logger: slog.New(slog.DiscardHandler)})
 		if err != nil {
 			t.Fatal(err)
 		}
 		join := h.Decode([]protocol.JoinMember{member("a", h.JoinData(host.Joining{}), "t")})
 
-		r, err := h.Assign(t.Context(), request(join, strategy.Topic{Name: "t", Partitions: 1}))
+		r, err := h.Lead(t.Context(), request(join, strategy.Topic{Name: "t", Partitions: 1}))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -125,11 +125,11 @@ func (brokenPlugin) Constraints(context.Context, *strategy.Table) (strategy.Cons
 func TestBrokenPluginIsLoggedBeforeItLeads(t *testing.T) {
 	tune.Bubble(t, func(t *testing.T) {
 		var log strings.Builder
-		h, err := host.NewAdapter(brokenPlugin{}, host.AdapterOptions{Logger: slog.New(slog.NewTextHandler(&log, nil))})
+		h, err := newHost(brokenPlugin{}, host.Options{Logger: slog.New(slog.NewTextHandler(&log, nil))})
 		if err != nil {
 			t.Fatal(err)
 		}
-		h.Start()
+		h.Member.StartPlugins(t.Context())
 		synctest.Wait()
 		for _, want := range []string{errStart.Error(), "no partition gets a new owner"} {
 			if !strings.Contains(log.String(), want) {
