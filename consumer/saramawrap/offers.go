@@ -191,9 +191,11 @@ func (o *offers) beforeJoin(caller sarama.BalanceStrategy) {
 
 	// A member hears of no rebalance between its sessions, so it must ask, also
 	// when Sarama retries the join.
-	if o.next == joinIfStable &&
-		o.brokers.isGenerationOver(callbacks.Event{Member: o.session.MemberID(), Generation: o.session.GenerationID()}) {
-		o.next = joinAnew
+	if o.next == joinIfStable {
+		last := callbacks.Event{Member: o.session.MemberID(), Generation: o.session.GenerationID()}
+		if o.brokers.isGenerationOver(last) {
+			o.next = joinAnew
+		}
 	}
 }
 

@@ -71,13 +71,13 @@ func TestSetRacks(t *testing.T) {
 	host.SetRacks(&got, 2, 1, []int32{1}, racks)
 	want := strategy.Topic{Partitions: 2, Racks: [][]string{nil, {"a", "b"}}, LeaderRacks: []string{"", "b"}}
 	if !reflect.DeepEqual(got, want) {
-		t.Errorf("got %+v", got)
+		t.Errorf("got %+v, want %+v", got, want)
 	}
 }
 
 func TestStickyHasNoRoom(t *testing.T) {
 	if _, err := newHost(sticky.Assignor{}, host.Options{Capacity: 2}); !errors.Is(err, host.ErrSticky) {
-		t.Errorf("got %v", err)
+		t.Errorf("got %v, want ErrSticky", err)
 	}
 }
 
