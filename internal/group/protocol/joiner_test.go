@@ -25,7 +25,8 @@ func TestPolicyVersionChangesNothingElse(t *testing.T) {
 }
 
 // The user data in which members of an earlier release report their last
-// assignment. Its leaders read both forms alike, under any assignor's name.
+// assignment, under any assignor's name. Only builds before the last release
+// used tag 26, which leaders now skip like an unknown tag.
 const (
 	earlierPrevious = head + "00000018 07 00000013 00000009 00000001 0001 74 00000001 00000002 ffffffff"
 	earlierReleased = head + "00000018 1a 00000013 00000009 00000001 0001 74 00000001 00000002 ffffffff"
@@ -39,15 +40,15 @@ func TestLastAssignmentIsSharedWithAnEarlierRelease(t *testing.T) {
 			t.Errorf("%s: UserData = %x, %v, want %x", name, sent, err, want)
 		}
 
-		for _, hex := range []string{earlierPrevious, earlierReleased} {
+		for hex, want := range map[string]*Previous{earlierPrevious: &last, earlierReleased: nil} {
 			s := Subscription{Version: Newest, Topics: []string{"t"}, UserData: unhex(t, hex)}
 			metadata, err := s.AppendBinary(nil)
 			if err != nil {
 				t.Fatal(err)
 			}
 			join := DecodeJoin(name, []JoinMember{{ID: "m", Metadata: metadata}})
-			if got := join.Released["m"]; !reflect.DeepEqual(got, &last) {
-				t.Errorf("%s: the last assignment in %s = %+v, want %+v", name, hex, got, last)
+			if got := join.Released["m"]; !reflect.DeepEqual(got, want) {
+				t.Errorf("%s: the last assignment in %s = %+v, want %+v", name, hex, got, want)
 			}
 		}
 	}
@@ -143,5 +144,13 @@ func TestHeard(t *testing.T) {
 					test.assignor, len(test.own), m.ID, u.Checksum, want)
 			}
 		}
+	}
+}
+
+func TestRetiredTag26IsSkipped(t *testing.T) {
+	got, ours, err := DecodeUserData(unhex(t, earlierReleased))
+
+	if !ours || err != nil || !reflect.DeepEqual(got, UserData{}) {
+		t.Errorf("DecodeUserData = %+v, %v, %v, want empty user data of ours", got, ours, err)
 	}
 }

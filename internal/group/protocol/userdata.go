@@ -66,7 +66,7 @@ const (
 //	23   starts     reserved: older leaders send it, and members ignore it
 //	24   baselines  int64 selector | int32 count | first added partitions, as zigzag varints of at least -1
 //	25   policy     int16 length | version
-//	26   released   as previous; only decoded, as older members send it in that tag's place
+//	26   released   reserved: older members send it, and leaders ignore it
 //	27   siblings   for each: int16 length | member id | as previous
 //
 // In tags 19 and 20, the uint8 fields after the size are left out if only zeros
@@ -179,7 +179,6 @@ const (
 	tagWatched     = 22
 	tagBaselines   = 24
 	tagPolicy      = 25
-	tagReleased    = 26
 	tagSiblings    = 27
 )
 

@@ -103,7 +103,7 @@ func (u *UserData) item(tag uint8, value *reader, shared *pool) {
 		u.Coming = value.partitions("coming", shared)
 	case tagReleasing:
 		u.Releasing = value.partitions("releasing", shared)
-	case tagPrevious, tagReleased:
+	case tagPrevious:
 		generation := value.int32("previous")
 		partitions := value.partitions("previous", shared)
 		u.Previous = &Previous{Generation: generation, Partitions: partitions}
