@@ -139,6 +139,7 @@ linters:
             - "${config-path}/internal/limited/**"
             - "${config-path}/internal/loglimit/**"
             - "${config-path}/internal/call/**"
+            - "${config-path}/internal/memberid/**"
             - "${config-path}/internal/owner/**"
             - "${config-path}/internal/pluginerr/**"
             - "${config-path}/internal/stats/**"

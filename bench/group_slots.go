@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/assignkit/assignkit/internal/memberid"
 	"github.com/assignkit/assignkit/simulation"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -28,7 +29,7 @@ type template struct {
 }
 
 var (
-	endsInUUID = regexp.MustCompile(`^(|.*-)[[:xdigit:]]{8}(-[[:xdigit:]]{4}){3}-[[:xdigit:]]{12}$`)
+	endsInUUID = regexp.MustCompile(`^(|.*-)(?i:` + memberid.UUID + `)$`)
 	generated  = regexp.MustCompile(`^(member-)\d+$`) // by [simulation.NewMembers]
 )
 

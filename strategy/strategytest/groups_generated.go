@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/assignkit/assignkit/internal/memberid"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -305,7 +306,5 @@ func clientID(number int) string {
 // memberID returns an id as Kafka makes it: the client id, or a static member's
 // instance id, and a UUID.
 func memberID(prefix string, number int) string {
-	random := rand.New(rand.NewPCG(uint64(number), 2029))
-	return fmt.Sprintf("%s-%08x-%04x-%04x-%04x-%012x", prefix,
-		random.Uint32(), random.IntN(1<<16), random.IntN(1<<16), random.IntN(1<<16), random.Int64N(1<<48))
+	return prefix + "-" + memberid.DrawUUID(rand.New(rand.NewPCG(uint64(number), 2029)))
 }

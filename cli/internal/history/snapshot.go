@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/assignkit/assignkit/internal/group/deploy"
+	"github.com/assignkit/assignkit/internal/memberid"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -89,4 +90,4 @@ func (m *Member) Place() string {
 }
 
 // random matches the UUID that a coordinator appends to a client id.
-var random = regexp.MustCompile(`\b-[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$`)
+var random = regexp.MustCompile(`\b-` + memberid.UUID + `$`)

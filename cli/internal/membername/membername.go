@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/assignkit/assignkit/cli/internal/output"
+	"github.com/assignkit/assignkit/internal/memberid"
 )
 
 // Help lists the accepted kinds of member name, for use in a flag's help text.
@@ -16,8 +17,8 @@ const Help = "a member ID (full or as shortened in tables), an instance ID or a 
 type Member struct{ ID, Instance, Client string }
 
 // uuid matches the suffix that brokers append to an instance ID or client ID to
-// form a classic member ID.
-var uuid = regexp.MustCompile(`-[0-9a-f]{8}(-?[0-9a-f]{4}){3}-?[0-9a-f]{12}$`)
+// form a classic member ID. The dashes within the UUID are optional.
+var uuid = regexp.MustCompile(`-` + strings.ReplaceAll(memberid.UUID, "-[", "-?[") + `$`)
 
 // ClientOf returns the client ID that a classic member's ID begins with. It returns
 // any other ID as it is.

@@ -9,6 +9,8 @@ import (
 	"unicode/utf8"
 
 	"github.com/charmbracelet/x/ansi"
+
+	"github.com/assignkit/assignkit/internal/memberid"
 )
 
 // ellipsis replaces the omitted part of a shortened name.
@@ -17,8 +19,7 @@ const ellipsis = "…"
 // classicID matches the ID that a broker makes of a client ID and a UUID, also
 // after a simulated restart. Its group is the client ID, without a remark in
 // parentheses.
-var classicID = regexp.MustCompile(
-	`^(.+?)(?: \(.*\))?-[[:xdigit:]]{8}(?:-[[:xdigit:]]{4}){3}-[[:xdigit:]]{12}(?:~\d+)?$`)
+var classicID = regexp.MustCompile(`^(.+?)(?: \(.*\))?-(?i:` + memberid.UUID + `)(?:~\d+)?$`)
 
 // Names maps each name to the form in which it is displayed. Long names are
 // shortened in the middle. A name is always displayed the same way, and

@@ -2,12 +2,12 @@ package diagnose
 
 import (
 	"cmp"
-	"fmt"
 	"hash/crc32"
 	"maps"
 	"math/rand/v2"
 	"slices"
 
+	"github.com/assignkit/assignkit/internal/memberid"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -220,8 +220,7 @@ func renew(g *strategy.Group, seed int, prefix func(*strategy.Member) string) *s
 		}
 
 		random := rand.New(rand.NewPCG(uint64(seed), uint64(crc32.ChecksumIEEE([]byte(member.InstanceID)))))
-		id := fmt.Sprintf("%s%08x-%04x-%04x-%04x-%012x", prefix(member),
-			random.Uint32(), random.IntN(1<<16), random.IntN(1<<16), random.IntN(1<<16), random.Int64N(1<<48))
+		id := prefix(member) + memberid.DrawUUID(random)
 		if member.ID == g.Leader {
 			renewed.Leader = id
 		}

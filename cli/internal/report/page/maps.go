@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/assignkit/assignkit/cli/internal/output"
+	"github.com/assignkit/assignkit/internal/memberid"
 )
 
 // Palette sizes, which must match style.css.
@@ -305,13 +306,13 @@ func newLabel(full, short string) label {
 }
 
 // uuid matches the UUID that a broker appends to a client ID.
-var uuid = regexp.MustCompile(`(-[0-9a-f]{4})[0-9a-f]{4}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}`)
+var uuid = regexp.MustCompile(`-` + memberid.UUID)
 
 // memberLabels returns a short, distinct label for each member id.
 func memberLabels(ids []string) []label {
 	short := make([]string, len(ids))
 	for i, id := range ids {
-		short[i] = uuid.ReplaceAllString(id, "$1")
+		short[i] = uuid.ReplaceAllStringFunc(id, func(suffix string) string { return suffix[:len("-0000")] })
 	}
 	if len(slices.Compact(slices.Sorted(slices.Values(short)))) < len(ids) {
 		short = ids

@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"github.com/assignkit/assignkit/internal/lazy"
+	"github.com/assignkit/assignkit/internal/memberid"
 )
 
 // headless returns the layouts of offset tables that are read without a
@@ -39,7 +40,7 @@ var rowShapes = []rowShape{
 	},
 	{
 		"Kafka's table of members", "CONSUMER-ID and #PARTITIONS",
-		lazy.Regexp(`(?:` + uuid + `|-\d+|[\w+/=-]{22})(?: +\S+)? +` + peerAddress +
+		lazy.Regexp(`(?:` + memberid.UUID + `|-\d+|[\w+/=-]{22})(?: +\S+)? +` + peerAddress +
 			` +[^\s#].* \d+(?:$| +-(?: |$)| .*[(:]\d)`),
 	},
 	offsetRows,

@@ -6,15 +6,14 @@ import (
 	"unicode/utf8"
 
 	"github.com/assignkit/assignkit/internal/lazy"
+	"github.com/assignkit/assignkit/internal/memberid"
 )
 
-const uuid = `[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}`
-
 var (
-	endsInUUID = lazy.Regexp(uuid + `$`)
+	endsInUUID = lazy.Regexp(memberid.UUID + `$`)
 	// classicID matches the id that Kafka and Redpanda give a classic member.
 	// The submatch is its whole instance id, or else its whole client id.
-	classicID = lazy.Regexp(`^(.+)-` + uuid + `$`)
+	classicID = lazy.Regexp(`^(.+)-` + memberid.UUID + `$`)
 	// base64UUID matches the id that a KIP-848 member gives itself. Java uses
 	// the URL-safe alphabet, franz-go adds padding, and librdkafka uses the
 	// standard alphabet.
