@@ -2,8 +2,8 @@ package balance
 
 import "slices"
 
-// fewKeys is the number of keys up to which GroupBy searches a list. With a map
-// alone, BenchmarkSpread in package rules is more than a fifth slower.
+// fewKeys is the number of keys up to which GroupBy finds a key by searching a
+// list. It looks up any further keys in a map.
 const fewKeys = 8
 
 // GroupBy divides indexes into the groups that have the same entry in keyOf.

@@ -139,6 +139,8 @@ func compile(config Config, positions places, written map[string]expression.Writ
 		assignor.config.Wire = config.Name
 	}
 
+	const uniqueKey = `partition.topic + "/" + string(partition.number)`
+
 	// Go on after an error, so that the author sees every problem at once.
 	errs := config.check(positions)
 	for _, rule := range []struct {
@@ -147,15 +149,16 @@ func compile(config Config, positions places, written map[string]expression.Writ
 		want         expression.Kind
 		program      **expression.Program
 		measured     func(reflect.Type, string) bool // set for the rules that guess no signal
+		uniqueKey    string                          // see expression.Options.UniqueKey
 	}{
-		{"eligible", config.Eligible, &onPair{}, expression.Bool, &assignor.eligible, isSignal},
-		{"weight", config.Weight, &onPartition{}, expression.Number, &assignor.weight, nil},
-		{"capacity", config.Capacity, &onMember{}, expression.Number, &assignor.capacity, nil},
-		{"prefer", config.Prefer, &onPair{}, expression.Number, &assignor.prefer, nil},
-		{"together", config.Together, &onPartition{}, expression.Key, &assignor.together, isSignal},
-		{"limit", config.Limit, &onMember{}, expression.Number, &assignor.limit, isSignal},
-		{"spread", config.Spread, &onPartition{}, expression.Key, &assignor.spread, isAnySignal},
-		{"allow_unread", config.AllowUnread, &onPartition{}, expression.Bool, &assignor.allowUnread, nil},
+		{"eligible", config.Eligible, &onPair{}, expression.Bool, &assignor.eligible, isSignal, ""},
+		{"weight", config.Weight, &onPartition{}, expression.Number, &assignor.weight, nil, ""},
+		{"capacity", config.Capacity, &onMember{}, expression.Number, &assignor.capacity, nil, ""},
+		{"prefer", config.Prefer, &onPair{}, expression.Number, &assignor.prefer, nil, ""},
+		{"together", config.Together, &onPartition{}, expression.Key, &assignor.together, isSignal, uniqueKey},
+		{"limit", config.Limit, &onMember{}, expression.Number, &assignor.limit, isSignal, ""},
+		{"spread", config.Spread, &onPartition{}, expression.Key, &assignor.spread, isAnySignal, ""},
+		{"allow_unread", config.AllowUnread, &onPartition{}, expression.Bool, &assignor.allowUnread, nil, ""},
 	} {
 		if rule.source == "" {
 			continue
@@ -173,9 +176,7 @@ func compile(config Config, positions places, written map[string]expression.Writ
 			Inner:     "member",
 			Outer:     "partition",
 			Written:   written[rule.name],
-		}
-		if rule.name == "together" {
-			options.UniqueKey = `partition.topic + "/" + string(partition.number)`
+			UniqueKey: rule.uniqueKey,
 		}
 		program, err := expression.Compile(rule.source, options)
 		if err != nil {

@@ -1,7 +1,6 @@
 package groupjson
 
 import (
-	"cmp"
 	"maps"
 	"slices"
 	"strconv"
@@ -87,26 +86,15 @@ func AppendPartitions(dst []byte, list []strategy.TopicPartitions) []byte {
 // AppendUnassigned appends an object that maps reasons to unassigned
 // partitions. The list may be unsorted.
 func AppendUnassigned(dst []byte, list []strategy.Unassigned) []byte {
-	byReason := map[strategy.Reason][]strategy.Unassigned{}
+	byReason := map[strategy.Reason][]strategy.TopicPartition{}
 	for _, u := range list {
-		byReason[u.Reason] = append(byReason[u.Reason], u)
+		byReason[u.Reason] = append(byReason[u.Reason], strategy.TopicPartition{Topic: u.Topic, Partition: u.Partition})
 	}
 	dst = append(dst, '{')
 	for i, reason := range slices.Sorted(maps.Keys(byReason)) {
-		of := byReason[reason]
-		slices.SortFunc(of, func(a, b strategy.Unassigned) int {
-			return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
-		})
-		var partitions []strategy.TopicPartitions
-		for _, u := range of {
-			if n := len(partitions); n == 0 || partitions[n-1].Topic != u.Topic {
-				partitions = append(partitions, strategy.TopicPartitions{Topic: u.Topic})
-			}
-			last := &partitions[len(partitions)-1].Partitions
-			*last = append(*last, u.Partition)
-		}
+		slices.SortFunc(byReason[reason], strategy.TopicPartition.Compare)
 		dst = appendKey(dst, i, string(reason))
-		dst = AppendPartitions(dst, partitions)
+		dst = AppendPartitions(dst, strategy.ByTopic(byReason[reason]))
 	}
 	return append(dst, '}')
 }

@@ -1,7 +1,6 @@
 package succession
 
 import (
-	"maps"
 	"slices"
 
 	"github.com/assignkit/assignkit/internal/balance/weighted"
@@ -18,12 +17,8 @@ func (r Planner) assignWithShares(g *strategy.Group) (strategy.Assignment, error
 		return a, err
 	}
 
-	ages, proven := revisionAges(g.Members, r.Rollouts), provenRevisions(r.Rollouts)
-	oldest := slices.Max(append(slices.Collect(maps.Values(ages)), 0))
-	isOnTrial := func(m strategy.Member) bool {
-		revision := r.Rollouts[m.ID].Revision
-		return !m.Draining && !proven[revision] && ages[revision] < oldest
-	}
+	onTrial := revisionsOnTrial(g.Members, r.Rollouts)
+	isOnTrial := func(m strategy.Member) bool { return !m.Draining && onTrial[r.Rollouts[m.ID].Revision] }
 	table, err := strategy.Tabulate(g)
 	if err != nil || !slices.ContainsFunc(g.Members, isOnTrial) {
 		return a, err

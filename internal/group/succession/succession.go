@@ -268,10 +268,8 @@ func AddRoles(
 	}
 
 	size := SizeOf(a, rollouts)
-	proven := provenRevisions(rollouts)
 	unproven := unprovenMembers(j, a, roles)
-	ages := revisionAges(j.Members, rollouts)
-	oldest := slices.Max(slices.Collect(maps.Values(ages)))
+	onTrial := revisionsOnTrial(j.Members, rollouts)
 
 	for i := range j.Members {
 		id := j.Members[i].ID
@@ -279,7 +277,7 @@ func AddRoles(
 		u.Succession = roles[id]
 		u.Succession.Size = size
 		u.Succession.Unproven = unproven[id]
-		u.Succession.OnTrial = ages[rollouts[id].Revision] < oldest && !proven[rollouts[id].Revision]
+		u.Succession.OnTrial = onTrial[rollouts[id].Revision]
 		// Non-empty user data keeps the broker from converting the group to
 		// KIP-848.
 		if hinted || a.UserData[id] != nil || j.Conversions[i] != protocol.ConversionAllowed {

@@ -40,6 +40,19 @@ func provenRevisions(rollouts map[string]protocol.Rollout) map[string]bool {
 	return proven
 }
 
+// revisionsOnTrial returns the revisions that are younger than the oldest one,
+// and have not proven themselves.
+func revisionsOnTrial(members []strategy.Member, rollouts map[string]protocol.Rollout) map[string]bool {
+	ages, proven := revisionAges(members, rollouts), provenRevisions(rollouts)
+	oldest := slices.Max(append(slices.Collect(maps.Values(ages)), 0))
+
+	onTrial := map[string]bool{}
+	for revision, age := range ages {
+		onTrial[revision] = age < oldest && !proven[revision]
+	}
+	return onTrial
+}
+
 // unprovenMembers returns the members that get [protocol.Succession.Unproven].
 // A group with one revision has none.
 func unprovenMembers(j *protocol.Join, a *strategy.Assignment, roles map[string]protocol.Succession) map[string]bool {
