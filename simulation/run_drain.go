@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/assignkit/assignkit/internal/call"
+	"github.com/assignkit/assignkit/internal/group/handover"
 	"github.com/assignkit/assignkit/internal/group/protocol"
 	"github.com/assignkit/assignkit/internal/guard"
 	"github.com/assignkit/assignkit/internal/host/describe"
@@ -55,10 +56,9 @@ func (r *runner) beginDrain(applied *change, gone []strategy.Member) (err error)
 }
 
 // handsOver reports whether consumers with this assignor drain before they
-// leave. Java's sticky format and those of other clients cannot report that.
+// leave.
 func (s *state) handsOver(a strategy.Assignor) bool {
-	return s.protocolWith(a) == strategy.ProtocolCooperative &&
-		a.Name() != protocol.StickyName && !describe.IsRaw(a) && !describe.RunsOnBroker(a)
+	return handover.Possible(a.Name(), s.protocolWith(a), describe.IsRaw(a)) && !describe.RunsOnBroker(a)
 }
 
 // endDrain removes the stopping members that leave in place of rejoining, after

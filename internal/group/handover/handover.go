@@ -217,3 +217,11 @@ func (w *withheldPartitions) hints(a *strategy.Assignment) map[string]protocol.U
 	}
 	return hints
 }
+
+// Possible reports whether a member can take part in hand-overs under an
+// assignor. The assignor must be cooperative, and its user data must be a
+// [protocol.UserData], which carries the hints. Java's sticky format and the
+// formats of raw assignors have no room for them.
+func Possible(name string, p strategy.Protocol, raw bool) bool {
+	return p == strategy.ProtocolCooperative && name != protocol.StickyName && !raw
+}

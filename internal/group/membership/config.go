@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/assignkit/assignkit/internal/delay"
+	"github.com/assignkit/assignkit/internal/group/handover"
 	"github.com/assignkit/assignkit/internal/group/protocol"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -224,7 +225,10 @@ func (c *Config) protocol() strategy.Protocol {
 func (c *Config) cooperative() bool { return c.protocol() == strategy.ProtocolCooperative }
 
 // handsOver reports whether the member takes part in hand-overs.
-func (c *Config) handsOver() bool { return c.HandOver && c.cooperative() && !c.sticky() }
+func (c *Config) handsOver() bool {
+	prevents := func(o Offer) bool { return !handover.Possible(o.Name, o.Protocol, o.Raw) }
+	return c.HandOver && !slices.ContainsFunc(c.Offers, prevents)
+}
 
 // backoff returns the delay before a retry. Attempts are numbered from 1. A
 // jitter of up to 20% either way keeps members from retrying together. It is a
