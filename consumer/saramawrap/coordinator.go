@@ -12,8 +12,10 @@ import (
 	"github.com/assignkit/assignkit/consumer/internal/saramahost/balance"
 	"github.com/assignkit/assignkit/consumer/internal/wait"
 	"github.com/assignkit/assignkit/internal/group/wire"
+	"github.com/assignkit/assignkit/internal/guard"
 	"github.com/assignkit/assignkit/internal/kafka/transport"
 	"github.com/assignkit/assignkit/internal/partitionlist"
+	"github.com/assignkit/assignkit/internal/task"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -245,31 +247,24 @@ func (b brokers) commit(
 
 const noLeaderEpoch = -1
 
-// retry calls attempt until that asks for no repeat, at most as often as Sarama
-// retries its own requests. Sarama's requests cannot be cancelled, so the
-// attempts run on another goroutine. If ctx ends, retry returns at once, and
-// the current attempt goes on.
+// retry calls attempt until attempt asks for no repeat, or until it has
+// repeated the call Metadata.Retry.Max times. Sarama applies that limit to its
+// lookups, and other limits to its commits and joins. Sarama's requests cannot
+// be cancelled, so the attempts run on another goroutine. If ctx ends, retry
+// returns at once, and the current attempt goes on.
 func retry[T any](ctx context.Context, config *sarama.Config, attempt func() (_ T, repeat bool, _ error)) (T, error) {
-	var result T
-	var err error
-	done := make(chan struct{})
-	go func() {
-		defer close(done)
+	attempts := task.Start(guard.ErrExited, func() (T, error) {
 		for left := config.Metadata.Retry.Max; ; left-- {
-			var repeat bool
-			result, repeat, err = attempt()
+			result, repeat, err := attempt()
 			if !repeat || left <= 0 || !wait.Sleep(ctx, config.Metadata.Retry.Backoff) {
-				return
+				return result, err
 			}
 		}
-	}()
-
-	select {
-	case <-done:
-		return result, err
-	case <-ctx.Done():
+	})
+	if !attempts.Wait(ctx.Done()) {
 		return *new(T), context.Cause(ctx)
 	}
+	return attempts.Value, attempts.Err
 }
 
 // minPause keeps a short Metadata.Retry.Backoff from causing a busy loop.

@@ -1,10 +1,11 @@
 // Package leaderepoch decides which committed leader epochs may be used to
 // detect a log truncation.
 //
-// Sarama's AddMessageToTxn and its admin client commit epoch 0 for any record.
-// After a change of leader, that looks like a truncation, and all records since
-// the first epoch would repeat. But 0 is also the true epoch of a partition's
-// first records. So a member tags its own commits of epoch 0, and doubts others.
+// Sarama's AddMessageToTxn commits epoch 0 for any record, and so does its
+// admin client unless the caller sets LeaderEpoch. After a change of leader,
+// that looks like a truncation, and all records since the first epoch would
+// repeat. But 0 is also the true epoch of a partition's first records. So a
+// member tags its own commits of epoch 0, and doubts others.
 package leaderepoch
 
 import (

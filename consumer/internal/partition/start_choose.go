@@ -76,9 +76,9 @@ func (o *Options) fetchOffsets(
 	offsets := Offsets{Committed: committed, Refused: refused, Pending: pending}
 	offsets.Starts = map[strategy.TopicPartition]starts.Start{}
 	for p, offset := range committed {
-		// Sarama's transactions and admin client commit leader epoch 0 for any
-		// record. A false epoch would look like a log truncation, and repeat
-		// records.
+		// Sarama's AddMessageToTxn commits leader epoch 0 for any record, and
+		// so does its admin client unless the caller sets LeaderEpoch. A false
+		// epoch would look like a log truncation, and repeat records.
 		offset.LeaderEpoch = o.trustedEpoch(offset)
 		// Sarama commits in this group too, and would repeat this epoch with
 		// later offsets. ClearEpoch commits the offset again without it.
