@@ -130,6 +130,7 @@ linters:
         layer-8:
           list-mode: lax
           files:
+            - "${config-path}/internal/alias/**"
             - "${config-path}/internal/atomicfile/**"
             - "${config-path}/internal/balance/**"
             - "${config-path}/internal/delay/**"

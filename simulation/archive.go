@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/assignkit/assignkit/internal/alias"
 	"github.com/assignkit/assignkit/internal/partitionlist"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -280,7 +281,7 @@ func uptimesOf(members []strategy.Member) (uptimes []time.Duration) {
 // sameProfile compares two states of a member, except for what a profile lacks.
 func sameProfile(a, b *strategy.Member) bool {
 	return a.InstanceID == b.InstanceID && a.Rack == b.Rack && a.Capacity == b.Capacity && a.Draining == b.Draining &&
-		(aliases(a.Topics, b.Topics) || slices.Equal(a.Topics, b.Topics)) &&
+		alias.Equal(a.Topics, b.Topics) &&
 		partitionlist.Equal(a.Releasing, b.Releasing) && partitionlist.Equal(a.Expecting, b.Expecting) &&
 		sameMap(a.Labels, b.Labels) && sameMap(a.Signals, b.Signals) &&
 		bytes.Equal(a.UserData, b.UserData) && (a.UserData == nil) == (b.UserData == nil)
@@ -292,9 +293,6 @@ func sameMap[V comparable](a, b map[string]V) bool {
 	return len(a)+len(b) == 0 || reflect.ValueOf(a).UnsafePointer() == reflect.ValueOf(b).UnsafePointer() ||
 		maps.Equal(a, b)
 }
-
-// aliases reports whether two slices are the same memory.
-func aliases[T any](a, b []T) bool { return len(a) == len(b) && (len(a) == 0 || &a[0] == &b[0]) }
 
 // A listRef is the position of a list in a listStore, or one of the constants.
 // The position is the block times blockSize, plus the offset in that block.

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/assignkit/assignkit/internal/alias"
 	"github.com/assignkit/assignkit/internal/expression"
 	"github.com/assignkit/assignkit/internal/words"
 )
@@ -285,11 +286,8 @@ func topicsOf(result *Result) map[string]bool {
 		topics := result.Steps[i].Group.Topics
 
 		// Steps share one slice until the topics change, so most need no scan.
-		if i > 0 {
-			before := result.Steps[i-1].Group.Topics
-			if len(topics) == len(before) && (len(topics) == 0 || &topics[0] == &before[0]) {
-				continue
-			}
+		if i > 0 && alias.Same(topics, result.Steps[i-1].Group.Topics) {
+			continue
 		}
 
 		for k := range topics {

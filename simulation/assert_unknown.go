@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/assignkit/assignkit/internal/alias"
 	"github.com/assignkit/assignkit/internal/expression"
 	"github.com/assignkit/assignkit/internal/group/verdict"
 	"github.com/assignkit/assignkit/internal/host/diagnose"
@@ -284,7 +285,7 @@ func memberValuesOf(result *Result, field string) map[string]bool {
 		for k := range step.Group.Members {
 			member := &step.Group.Members[k]
 			values := memberValues(member, field)
-			if aliases(values, seen[member.ID]) {
+			if alias.Same(values, seen[member.ID]) {
 				continue
 			}
 

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/assignkit/assignkit/internal/alias"
 	"github.com/assignkit/assignkit/internal/call"
 	"github.com/assignkit/assignkit/internal/group/protocol"
 	"github.com/assignkit/assignkit/internal/guard"
@@ -364,11 +365,7 @@ func share(group *strategy.Group, assignment *strategy.Assignment) {
 	for i := range group.Members {
 		member := &group.Members[i]
 		list := assignment.Members[member.ID]
-		if len(list) == 0 || len(list) != len(member.Owned) {
-			continue
-		}
-		alreadyShared := &list[0] == &member.Owned[0]
-		if alreadyShared || !partitionlist.Equal(list, member.Owned) {
+		if alias.Same(list, member.Owned) || !partitionlist.Equal(list, member.Owned) {
 			continue
 		}
 

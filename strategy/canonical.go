@@ -6,6 +6,8 @@ import (
 	"maps"
 	"math"
 	"slices"
+
+	"github.com/assignkit/assignkit/internal/alias"
 )
 
 // Limits on the size of a group. They are far above what Kafka supports, and
@@ -168,7 +170,7 @@ func (g *Group) Canonical() *Group {
 	var last []string
 	for i := range g.Members {
 		list := g.Members[i].Topics
-		if len(list) == 0 || sameSlice(last, list) {
+		if len(list) == 0 || alias.Same(last, list) {
 			continue
 		}
 		if !isSubscription(list) {

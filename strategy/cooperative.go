@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/assignkit/assignkit/internal/alias"
 	"github.com/assignkit/assignkit/internal/call"
 )
 
@@ -155,7 +156,7 @@ func withhold(table *Table, assignment *Assignment, provider UnitProvider) {
 // needs to be withheld. Checking each partition instead makes sticky's
 // BenchmarkGrid well over a fifth slower.
 func (t *Table) keepsAll(member int, list []TopicPartitions) bool {
-	return t.tidy[member] && sameSlice(list, t.Group.Members[member].Owned)
+	return t.tidy[member] && alias.Same(list, t.Group.Members[member].Owned)
 }
 
 // notePromises tells the built-in assignors that [Cooperative] calls them.

@@ -3,6 +3,8 @@ package strategy
 import (
 	"cmp"
 	"slices"
+
+	"github.com/assignkit/assignkit/internal/alias"
 )
 
 // A withholder collects the partitions that must wait for the next round.
@@ -119,7 +121,7 @@ func (w *withholder) mayWithholdAny(member int32, list []TopicPartitions) bool {
 		skipped, found := searchTopic(owned, entry.Topic)
 		owned = owned[skipped:]
 		if found {
-			kept := sameSlice(owned[0].Partitions, entry.Partitions)
+			kept := alias.Same(owned[0].Partitions, entry.Partitions)
 			owned = owned[1:]
 			if kept {
 				continue

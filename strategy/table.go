@@ -2,6 +2,8 @@ package strategy
 
 import (
 	"slices"
+
+	"github.com/assignkit/assignkit/internal/alias"
 )
 
 // Special values for the owner of a partition.
@@ -133,12 +135,12 @@ func sameNameAndSize(a, b Topic) bool { return a.Name == b.Name && a.Partitions 
 
 // sameSubscription compares all that [Table.subscribe] reads of a member.
 func sameSubscription(a, b *Member) bool {
-	return a.Draining == b.Draining && sameSlice(a.Topics, b.Topics)
+	return a.Draining == b.Draining && alias.Same(a.Topics, b.Topics)
 }
 
 // sameClaims compares all that [Table.resolve] reads of a member.
 func sameClaims(a, b *Member) bool {
-	return a.Generation == b.Generation && sameSlice(a.Owned, b.Owned)
+	return a.Generation == b.Generation && alias.Same(a.Owned, b.Owned)
 }
 
 // Len returns the number of partitions of all topics.

@@ -3,6 +3,8 @@ package strategy
 import (
 	"cmp"
 	"slices"
+
+	"github.com/assignkit/assignkit/internal/alias"
 )
 
 // subscriptions indexes the group's subscriptions by member and by topic.
@@ -95,11 +97,11 @@ func (t *Table) subscribe(previous *Table) (sorted bool) {
 		}
 
 		list := members[i].Topics
-		if i > 0 && equalNames(list, members[i-1].Topics) {
+		if i > 0 && alias.Equal(list, members[i-1].Topics) {
 			numbers[i] = numbers[i-1]
 			continue
 		}
-		if k := slices.IndexFunc(distinct, func(k int) bool { return sameSlice(list, members[k].Topics) }); k >= 0 {
+		if k := slices.IndexFunc(distinct, func(k int) bool { return alias.Same(list, members[k].Topics) }); k >= 0 {
 			numbers[i] = numbers[distinct[k]]
 			continue
 		}
@@ -146,19 +148,12 @@ func (t *Table) knownSubscriptions(members []Member) [][]int32 {
 		for k < len(known) && known[k].Compare(&members[i]) < 0 {
 			k++
 		}
-		if k < len(known) && sameSlice(known[k].Topics, members[i].Topics) {
+		if k < len(known) && alias.Same(known[k].Topics, members[i].Topics) {
 			numbers[i] = t.reads.topics[k]
 		}
 	}
 	return numbers
 }
-
-// equalNames is slices.Equal with a fast path for identical slices. Without
-// [sameSlice], sticky's BenchmarkGrid is up to two fifths slower.
-func equalNames(a, b []string) bool { return sameSlice(a, b) || slices.Equal(a, b) }
-
-// sameSlice reports whether a and b have the same start and length.
-func sameSlice[T any](a, b []T) bool { return len(a) == len(b) && (len(a) == 0 || &a[0] == &b[0]) }
 
 // isSubscription reports whether a list is in order and without duplicates.
 func isSubscription(list []string) bool {

@@ -4,18 +4,14 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/assignkit/assignkit/internal/alias"
 	"github.com/assignkit/assignkit/strategy"
 )
 
 // Equal reports whether a and b have the same entries in the same order.
 func Equal(a, b []strategy.TopicPartitions) bool {
-	return aliases(a, b) || slices.EqualFunc(a, b, strategy.TopicPartitions.Equal)
-}
-
-// aliases reports whether two lists are the same memory. A member that keeps all
-// its partitions often gets its own list back.
-func aliases(a, b []strategy.TopicPartitions) bool {
-	return len(a) == len(b) && (len(a) == 0 || &a[0] == &b[0])
+	// A member that keeps all its partitions often gets its own list back.
+	return alias.Same(a, b) || slices.EqualFunc(a, b, strategy.TopicPartitions.Equal)
 }
 
 // Equivalent is like [Equal], but ignores order and repeats. A topic without
@@ -39,7 +35,7 @@ func Contains(list []strategy.TopicPartitions, partition strategy.TopicPartition
 
 // ContainsAll reports whether a sorted list has every wanted partition.
 func ContainsAll(sorted, wanted []strategy.TopicPartitions) bool {
-	if aliases(sorted, wanted) {
+	if alias.Same(sorted, wanted) {
 		return true
 	}
 

@@ -9,6 +9,7 @@ import (
 	"reflect"
 	"slices"
 
+	"github.com/assignkit/assignkit/internal/alias"
 	"github.com/assignkit/assignkit/internal/partitionlist"
 	"github.com/assignkit/assignkit/simulation"
 	"github.com/assignkit/assignkit/strategy"
@@ -103,8 +104,7 @@ func byID(members []strategy.Member) map[string]*strategy.Member {
 
 // sameMetadata compares two states of a member, except for what rebalances change.
 func sameMetadata(a, b *strategy.Member) bool {
-	shared := len(a.Topics) > 0 && len(a.Topics) == len(b.Topics) && &a.Topics[0] == &b.Topics[0]
-	return a.InstanceID == b.InstanceID && a.Rack == b.Rack && (shared || slices.Equal(a.Topics, b.Topics)) &&
+	return a.InstanceID == b.InstanceID && a.Rack == b.Rack && alias.Equal(a.Topics, b.Topics) &&
 		a.Capacity == b.Capacity && a.Draining == b.Draining && a.Uptime == b.Uptime &&
 		maps.Equal(a.Labels, b.Labels) && maps.Equal(a.Signals, b.Signals)
 }

@@ -5,6 +5,7 @@ import (
 	"hash/maphash"
 	"slices"
 
+	"github.com/assignkit/assignkit/internal/alias"
 	"github.com/assignkit/assignkit/internal/partitionlist"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -73,15 +74,10 @@ func (p *pool) consume(entries, numbers int) {
 // written returns the bytes that list was decoded from. It returns nil unless
 // list is the most recently decoded list and all its topics had partitions.
 func (p *pool) written(list []strategy.TopicPartitions) []byte {
-	if !same(list, p.partitions) {
+	if !alias.Same(list, p.partitions) {
 		return nil
 	}
 	return p.raw
-}
-
-// same reports whether a and b are the same non-empty slice in memory.
-func same(a, b []strategy.TopicPartitions) bool {
-	return len(a) > 0 && len(a) == len(b) && &a[0] == &b[0]
 }
 
 // rack returns the rack name in raw as an interned string.

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/assignkit/assignkit/internal/alias"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -77,7 +78,7 @@ func (p *memberPart) measure(join *Join, i int, assignment *strategy.Assignment,
 	member := &join.Members[i]
 	var err error
 	p.partitions = assignment.Members[member.ID]
-	if join.claims[i] != nil && same(p.partitions, member.Owned) {
+	if join.claims[i] != nil && alias.Same(p.partitions, member.Owned) {
 		// The member keeps its partitions, so its own encoding can be reused.
 		p.written = join.claims[i]
 		p.list = len(join.claims[i])

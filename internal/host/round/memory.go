@@ -8,6 +8,7 @@ import (
 	"slices"
 	"sync/atomic"
 
+	"github.com/assignkit/assignkit/internal/alias"
 	"github.com/assignkit/assignkit/internal/group/handover"
 	"github.com/assignkit/assignkit/internal/group/protocol"
 	"github.com/assignkit/assignkit/strategy"
@@ -116,12 +117,11 @@ func sameInputs(a, b *strategy.Group) bool {
 	// Comparing members with reflect.DeepEqual takes a fifth of a large preview.
 	// They usually share their labels, and their list of topics, which may be long.
 	sameMember := func(a, b strategy.Member) bool {
-		sharesTopics := len(a.Topics) > 0 && len(a.Topics) == len(b.Topics) && &a.Topics[0] == &b.Topics[0]
 		sharesLabels := reflect.ValueOf(a.Labels).Pointer() == reflect.ValueOf(b.Labels).Pointer()
 		return a.ID == b.ID && a.InstanceID == b.InstanceID && a.Rack == b.Rack &&
 			a.Capacity == b.Capacity && a.Draining == b.Draining && a.Uptime == b.Uptime &&
 			(sharesLabels || maps.Equal(a.Labels, b.Labels)) && maps.Equal(a.Signals, b.Signals) &&
-			(sharesTopics || slices.Equal(a.Topics, b.Topics))
+			alias.Equal(a.Topics, b.Topics)
 	}
 	return slices.EqualFunc(a.Members, b.Members, sameMember) && reflect.DeepEqual(a.Topics, b.Topics)
 }

@@ -13,6 +13,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/assignkit/assignkit/internal/alias"
 	pluginproto "github.com/assignkit/assignkit/plugin/proto"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -155,7 +156,7 @@ type subscriptions struct {
 
 // number returns a topic list's index, and adds the list if it is new.
 func (s *subscriptions) number(list []string) int32 {
-	if len(s.list) > 0 && (same(list, s.last) || slices.Equal(list, s.last)) {
+	if len(s.list) > 0 && alias.Equal(list, s.last) {
 		return s.lastNumber
 	}
 
@@ -177,11 +178,6 @@ func (s *subscriptions) number(list []string) int32 {
 
 	s.last, s.lastNumber = list, index
 	return index
-}
-
-// same reports whether a and b are the same slice in memory.
-func same(a, b []string) bool {
-	return len(a) == len(b) && len(a) > 0 && &a[0] == &b[0]
 }
 
 // encodePartitions encodes a partition list as parallel arrays. It returns nil

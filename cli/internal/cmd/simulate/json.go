@@ -14,6 +14,7 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/report"
 	"github.com/assignkit/assignkit/cli/internal/report/protocols"
 	"github.com/assignkit/assignkit/cli/internal/source"
+	"github.com/assignkit/assignkit/internal/alias"
 	"github.com/assignkit/assignkit/internal/format/groupjson"
 	"github.com/assignkit/assignkit/simulation"
 	"github.com/assignkit/assignkit/strategy"
@@ -328,7 +329,7 @@ func (e *stepEncoder) assignment(members map[string][]strategy.TopicPartitions) 
 			e.written[id] = cached
 		}
 		list := members[id]
-		if len(list) == 0 || len(list) != len(cached.list) || &list[0] != &cached.list[0] {
+		if len(list) == 0 || !alias.Same(list, cached.list) {
 			cached.list = list
 			cached.text = append(groupjson.AppendString(cached.text[:0], id), ':')
 			cached.text = groupjson.AppendPartitions(cached.text, list)
