@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"reflect"
 	"time"
 
 	"github.com/assignkit/assignkit/internal/call"
@@ -89,8 +90,9 @@ type FallbackAssignor struct {
 // the edits of its assignors through any [Wrapper] that passes on its context.
 //
 // Each assignor gets its own copy of the group, because an assignor that has
-// timed out could still modify the group. An assignor that times out keeps its
-// goroutine until it returns, and its result is discarded.
+// timed out could still modify the group. Only built-in assignors may share a
+// [Table.Group]. An assignor that times out keeps its goroutine until it
+// returns, and its result is discarded.
 func Fallback(first Assignor, then ...Assignor) *FallbackAssignor {
 	return &FallbackAssignor{First: first, Then: then}
 }
@@ -292,7 +294,12 @@ func (f *FallbackAssignor) runAssignor(
 
 	// An assignor that times out keeps running, so it gets its own copy of the
 	// group. Its constraints are its code too, and run under the same timeout.
-	own := group.Clone()
+	// A table's group never changes, so an assignor that only reads can share
+	// that one, and need not index it again.
+	own := group
+	if group != table.Group || !onlyReads(assignor) {
+		own = group.Clone()
+	}
 	result, err := await(ctx, func() (result chainResult, err error) {
 		result.answer, err = assignor.Assign(ctx, own)
 		if err == nil {
@@ -323,6 +330,15 @@ func (f *FallbackAssignor) runAssignor(
 
 // errExited is the error of an assignor that called runtime.Goexit.
 var errExited = errors.New("the assignor exited its goroutine without returning")
+
+// onlyReads reports whether a is a built-in assignor that never modifies a
+// group; see [call.Traits].
+func onlyReads(a Assignor) bool {
+	if c, ok := a.(cooperative); ok {
+		a = c.inner
+	}
+	return reflect.TypeOf(call.TraitsOf(a).OnlyReads) == reflect.TypeOf(a)
+}
 
 // await calls an assignor's code on a separate goroutine, and returns a panic
 // as an error. An assignor that ignores ctx would otherwise block the

@@ -39,6 +39,10 @@ type Traits struct {
 	// Fallback is the *strategy.FallbackAssignor itself. It shows one that a
 	// wrapper embeds, as the inherited Unwrap passes over that.
 	Fallback any
+	// OnlyReads is the assignor itself, if it never modifies a group and runs
+	// none of the application's code. It is not a bool, because a type that
+	// embeds the assignor inherits its traits, and may have another Assign.
+	OnlyReads any
 	// ForeignName is the protocol name under which another client runs the
 	// assignor.
 	ForeignName string

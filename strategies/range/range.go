@@ -17,6 +17,7 @@ import (
 	"errors"
 	"strings"
 
+	"github.com/assignkit/assignkit/internal/call"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -59,6 +60,9 @@ func (a Assignor) Name() string {
 	}
 	return a.Wire
 }
+
+// HostTraits is for this module's own use.
+func (a Assignor) HostTraits() call.Traits { return call.Traits{OnlyReads: a} }
 
 // Assign assigns the partitions of g. It fails only with ctx's error, or with a
 // [*strategy.GroupError] if the group is invalid.

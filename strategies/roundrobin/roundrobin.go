@@ -8,6 +8,7 @@ import (
 	"context"
 	"slices"
 
+	"github.com/assignkit/assignkit/internal/call"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -28,6 +29,9 @@ var _ strategy.Assignor = Assignor{}
 
 // Name returns "roundrobin", the protocol name that Kafka's clients use.
 func (Assignor) Name() string { return "roundrobin" }
+
+// HostTraits is for this module's own use.
+func (a Assignor) HostTraits() call.Traits { return call.Traits{OnlyReads: a} }
 
 // Assign assigns the partitions of g. It fails only with ctx's error, or with a
 // [*strategy.GroupError] if the group is invalid.

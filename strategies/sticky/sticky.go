@@ -19,6 +19,7 @@ import (
 	"github.com/assignkit/assignkit/internal/balance"
 	"github.com/assignkit/assignkit/internal/balance/pertopic"
 	"github.com/assignkit/assignkit/internal/balance/weighted"
+	"github.com/assignkit/assignkit/internal/call"
 	"github.com/assignkit/assignkit/strategies/internal/solverinput"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -170,6 +171,14 @@ func (a Assignor) Name() string {
 		return cmp.Or(a.Wire, "constrained-sticky")
 	}
 	return cmp.Or(a.Wire, "sticky")
+}
+
+// HostTraits is for this module's own use.
+func (a Assignor) HostTraits() call.Traits {
+	if a.Within != nil || a.Spread != nil { // the application's code sees the group
+		return call.Traits{}
+	}
+	return call.Traits{OnlyReads: a}
 }
 
 // Assign returns an assignment that is best by the objectives listed at

@@ -197,6 +197,12 @@ func (r *Round) call(ctx context.Context, g *strategy.Group, d *Decision) (strat
 	if r.timedOut != nil { // a round may need several calls, and has no time for a timeout in each
 		chain = chain.Failing(*r.timedOut, errTimedOut)
 	}
+
+	// A built-in assignor needs no copy of a table's group, and reuses the table.
+	// Run reports an invalid group.
+	if t, err := strategy.Tabulate(g); err == nil {
+		g = t.Group
+	}
 	outcome, err := chain.Run(ctx, g, r.OnFailure)
 
 	d.By = outcome.By
