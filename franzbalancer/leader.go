@@ -3,6 +3,7 @@ package franzbalancer
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -23,19 +24,17 @@ func (b *balancer) MemberBalancer(
 		list[i] = joinMember(m.MemberID, m.InstanceID, m.ProtocolMetadata)
 	}
 	join := b.host.Decode(list)
-	// Give franz-go re-encoded subscriptions. Given the originals, franz-go
-	// would fail the whole group's assignment if one subscription were
-	// malformed.
-	clean := make([]kmsg.JoinGroupResponseMember, len(join.Members))
-	for i, m := range join.Members {
-		s := protocol.Subscription{Version: protocol.Newest, Topics: m.Topics, Owned: m.Owned, Rack: m.Rack}
-		encoded, err := s.AppendBinary(nil)
-		if err != nil {
-			return nil, nil, fmt.Errorf("franzbalancer: the metadata of member %q: %w", m.ID, err)
-		}
-		clean[i] = kmsg.JoinGroupResponseMember{MemberID: m.ID, ProtocolMetadata: encoded}
+
+	// franz-go reads subscriptions only to learn the group's topics, and whether
+	// any member has a rack. So it gets one subscription that stands for all.
+	// Given the originals, it would decode them a second time, and fail the whole
+	// group's assignment if one were malformed.
+	all := kmsg.ConsumerMemberMetadata{Version: protocol.Newest, Topics: join.Topics}
+	if i := slices.IndexFunc(join.Members, func(m strategy.Member) bool { return m.Rack != "" }); i >= 0 {
+		all.Rack = &join.Members[i].Rack
 	}
-	cb, err := kgo.NewConsumerBalancer(round{b, join}, clean)
+	cb, err := kgo.NewConsumerBalancer(round{b, join},
+		[]kmsg.JoinGroupResponseMember{{MemberID: "(all members)", ProtocolMetadata: all.AppendTo(nil)}})
 	if err != nil {
 		return nil, nil, fmt.Errorf("franzbalancer: %w", err)
 	}

@@ -297,9 +297,9 @@ func SetRacks(t *strategy.Topic, partition, leader int32, replicas []int32, rack
 	}
 
 	var list []string
-	for _, replica := range replicas {
+	for i, replica := range replicas {
 		if rack := racks[replica]; rack != "" {
-			list = append(list, rack)
+			list = append(slices.Grow(list, len(replicas)-i), rack)
 		}
 	}
 	slices.Sort(list)

@@ -3,6 +3,7 @@ package protocol
 import (
 	"bytes"
 	"hash/maphash"
+	"maps"
 	"slices"
 
 	"github.com/assignkit/assignkit/internal/alias"
@@ -30,14 +31,14 @@ type pool struct {
 	last  int // the list that the previous member sent
 
 	// These fields serve subscriptions that a client has decoded.
-	given, sorted []string // the previous member's topics
-	subscribed    []string // the topics of all, with repeats
+	given, sorted []string        // the previous member's topics
+	subscribed    map[string]bool // the topics of all
 }
 
 // newPool returns a pool for a group with size bytes of metadata. The zero pool
 // suffices for a single subscription.
 func newPool(size int) *pool {
-	return &pool{room: size, byRaw: map[uint64]int32{}, seed: maphash.MakeSeed()}
+	return &pool{room: size, byRaw: map[uint64]int32{}, seed: maphash.MakeSeed(), subscribed: map[string]bool{}}
 }
 
 // These chunk sizes balance the waste at the end of each chunk against the
@@ -51,7 +52,7 @@ const (
 // [pool.consume] is called.
 func (p *pool) entries(n int) []strategy.TopicPartitions {
 	if n > len(p.free) {
-		p.free = make([]strategy.TopicPartitions, max(n, min(chunkEntries, p.room/16)))
+		p.free = make([]strategy.TopicPartitions, max(n, min(chunkEntries, p.room/64)))
 	}
 	return p.free[:n]
 }
@@ -60,7 +61,7 @@ func (p *pool) entries(n int) []strategy.TopicPartitions {
 // [pool.consume] is called.
 func (p *pool) numbers(n int) []int32 {
 	if n > len(p.spare) {
-		p.spare = make([]int32, max(n, min(chunkNumbers, p.room/4)))
+		p.spare = make([]int32, max(n, min(chunkNumbers, p.room/16)))
 	}
 	return p.spare[:n]
 }
@@ -189,8 +190,12 @@ func (p *pool) subscription(m *JoinMember) (Subscription, error) {
 func (p *pool) adopt(s Subscription) Subscription {
 	if !slices.Equal(s.Topics, p.given) {
 		p.given = s.Topics
-		p.sorted = slices.Compact(slices.Sorted(slices.Values(s.Topics)))
-		p.subscribed = append(p.subscribed, p.sorted...)
+		p.sorted = append([]string(nil), s.Topics...)
+		slices.Sort(p.sorted)
+		p.sorted = slices.Compact(p.sorted)
+		for _, topic := range p.sorted {
+			p.subscribed[topic] = true
+		}
 	}
 	s.Topics = p.sorted
 
@@ -215,13 +220,13 @@ func (p *pool) accept() {
 
 // accepted returns all topics that are marked as subscribed, sorted.
 func (p *pool) accepted() []string {
-	all := make([]string, 0, len(p.names.list))
+	all := make([]string, 0, len(p.names.list)+len(p.subscribed))
 	for i, name := range p.names.list {
 		if p.names.read[i] {
 			all = append(all, name)
 		}
 	}
-	all = append(all, p.subscribed...)
+	all = slices.AppendSeq(all, maps.Keys(p.subscribed))
 	slices.Sort(all)
 	return slices.Compact(all)
 }

@@ -114,8 +114,8 @@ func (d *Decision) destinations() []int32 {
 // sameInputs reports whether two groups differ only in what a round itself
 // changes: ownership, announced moves, generations and user data.
 func sameInputs(a, b *strategy.Group) bool {
-	// Comparing members with reflect.DeepEqual takes a fifth of a large preview.
-	// They usually share their labels, and their list of topics, which may be long.
+	// reflect.DeepEqual would take a fifth of a large preview, or of a round with
+	// racks. Members usually share their labels and their long list of topics.
 	sameMember := func(a, b strategy.Member) bool {
 		sharesLabels := reflect.ValueOf(a.Labels).Pointer() == reflect.ValueOf(b.Labels).Pointer()
 		return a.ID == b.ID && a.InstanceID == b.InstanceID && a.Rack == b.Rack &&
@@ -123,7 +123,12 @@ func sameInputs(a, b *strategy.Group) bool {
 			(sharesLabels || maps.Equal(a.Labels, b.Labels)) && maps.Equal(a.Signals, b.Signals) &&
 			alias.Equal(a.Topics, b.Topics)
 	}
-	return slices.EqualFunc(a.Members, b.Members, sameMember) && reflect.DeepEqual(a.Topics, b.Topics)
+	sameTopic := func(a, b strategy.Topic) bool {
+		return a.Name == b.Name && a.Partitions == b.Partitions && slices.Equal(a.Weights, b.Weights) &&
+			slices.EqualFunc(a.Racks, b.Racks, slices.Equal) && slices.Equal(a.LeaderRacks, b.LeaderRacks) &&
+			maps.EqualFunc(a.Signals, b.Signals, slices.Equal)
+	}
+	return slices.EqualFunc(a.Members, b.Members, sameMember) && slices.EqualFunc(a.Topics, b.Topics, sameTopic)
 }
 
 // hasStoppedWaiting reports whether a member that waits in a deploy has run out

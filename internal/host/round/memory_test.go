@@ -157,3 +157,20 @@ func TestSameInputsComparesEveryField(t *testing.T) {
 		}
 	}
 }
+
+// The test covers each field of a topic, so that a new one cannot be forgotten.
+func TestSameInputsComparesEveryFieldOfATopic(t *testing.T) {
+	full := reflect.ValueOf(strategy.Topic{
+		Name: "t", Partitions: 1, Racks: [][]string{{"r"}}, Weights: []float64{1}, LeaderRacks: []string{"r"},
+		Signals: map[string][]float64{"s": {1}},
+	})
+	blank := &strategy.Group{Topics: make([]strategy.Topic, 1)}
+	for field, value := range full.Fields() {
+		changed := &strategy.Group{Topics: make([]strategy.Topic, 1)}
+		reflect.ValueOf(&changed.Topics[0]).Elem().FieldByName(field.Name).Set(value)
+
+		if sameInputs(blank, changed) || !sameInputs(changed, changed.Clone()) {
+			t.Errorf("sameInputs() does not compare the values of %s, want it to", field.Name)
+		}
+	}
+}

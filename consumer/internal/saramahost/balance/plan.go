@@ -49,9 +49,15 @@ func (s *Strategy) Lead(
 
 	plan := make(sarama.BalanceStrategyPlan, len(members))
 	for id := range members {
-		plan[id] = make(map[string][]int32, len(assignment.Members[id]))
-		for _, tp := range assignment.Members[id] {
-			partitions := slices.Clone(tp.Partitions)
+		list := assignment.Members[id]
+		own := make(map[string][]int32, len(list))
+		plan[id] = own
+
+		// Sarama gets a copy, which takes one allocation for each member.
+		copied := make([]int32, 0, strategy.Count(list))
+		for _, tp := range list {
+			copied = append(copied[len(copied):], tp.Partitions...)
+			partitions := slices.Clip(copied)
 			// The assignor sees only a count, so it also assigns the numbers
 			// that a topic with gaps lacks.
 			if known, gaps := sparse[tp.Topic]; gaps {
@@ -60,7 +66,9 @@ func (s *Strategy) Lead(
 					return !exists
 				})
 			}
-			plan.Add(id, tp.Topic, partitions...)
+			if len(partitions) > 0 {
+				own[tp.Topic] = partitions
+			}
 		}
 	}
 	return plan, result, nil

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/IBM/sarama"
@@ -63,6 +64,7 @@ func (s *Strategy) setRacks(topics []strategy.Topic, refresh bool) (failure erro
 	for _, b := range brokers {
 		racks[b.ID()] = b.Rack()
 	}
+	maps.DeleteFunc(racks, func(_ int32, rack string) bool { return rack == "" })
 
 	for i := range topics {
 		topic := &topics[i]
@@ -70,6 +72,9 @@ func (s *Strategy) setRacks(topics []strategy.Topic, refresh bool) (failure erro
 		// Look up leaders only for writable partitions. For a leaderless
 		// partition, client.Leader would wait for an election.
 		led, _ := client.WritablePartitions(topic.Name) // client.Replicas below returns the same error
+		if n := len(led); len(racks) == 0 && n > 0 && n == int(topic.Partitions) && int(led[n-1]) == n-1 {
+			continue // no partition has a rack, and none is missing
+		}
 		for partition := range topic.Partitions {
 			replicas, err := client.Replicas(topic.Name, partition)
 			if err != nil && !errors.Is(err, sarama.ErrReplicaNotAvailable) {
