@@ -146,6 +146,7 @@ linters:
             - "${config-path}/internal/stats/**"
             - "${config-path}/internal/suggest/**"
             - "${config-path}/internal/task/**"
+            - "${config-path}/internal/wait/**"
             - "${config-path}/internal/words/**"
             - "!$test"
           deny:

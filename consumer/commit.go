@@ -13,7 +13,8 @@ import (
 	"github.com/assignkit/assignkit/consumer/internal/finished"
 	"github.com/assignkit/assignkit/consumer/internal/leaderepoch"
 	"github.com/assignkit/assignkit/consumer/internal/starts"
-	"github.com/assignkit/assignkit/consumer/internal/wait"
+	"github.com/assignkit/assignkit/internal/kafka/nullable"
+	"github.com/assignkit/assignkit/internal/wait"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -185,9 +186,7 @@ func (t *txnOffsets) fill(m *member, offsets commit.Offsets) error {
 
 	t.group = &sarama.ConsumerGroupMetadata{
 		GroupID: m.cfg.Group, MemberID: status.MemberID, GenerationID: status.Generation,
-	}
-	if m.cfg.InstanceID != "" {
-		t.group.GroupInstanceID = &m.cfg.InstanceID
+		GroupInstanceID: nullable.Of(m.cfg.InstanceID),
 	}
 	return nil
 }

@@ -10,8 +10,8 @@ import (
 	"github.com/assignkit/assignkit/consumer/internal/fetch"
 	"github.com/assignkit/assignkit/consumer/internal/meter"
 	"github.com/assignkit/assignkit/consumer/internal/partition"
-	"github.com/assignkit/assignkit/consumer/internal/wait"
 	"github.com/assignkit/assignkit/internal/offsetstore"
+	"github.com/assignkit/assignkit/internal/wait"
 )
 
 // A poller implements the [delivery] interface for applications that call Poll.

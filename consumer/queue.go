@@ -3,7 +3,7 @@ package consumer
 import (
 	"sync"
 
-	"github.com/assignkit/assignkit/consumer/internal/wait"
+	"github.com/assignkit/assignkit/internal/wait"
 )
 
 // maxQueued limits how many events may be queued for a slow observer.

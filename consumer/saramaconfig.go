@@ -1,6 +1,7 @@
 package consumer
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"reflect"
@@ -83,9 +84,7 @@ func (c *Config) fromSarama() error {
 	inherit(&c.RebalanceTimeout, group.Rebalance.Timeout, defaults.Consumer.Group.Rebalance.Timeout)
 	inherit(&c.CommitInterval, conf.Consumer.Offsets.AutoCommit.Interval, defaults.Consumer.Offsets.AutoCommit.Interval)
 
-	if c.InstanceID == "" {
-		c.InstanceID = group.InstanceId
-	}
+	c.InstanceID = cmp.Or(c.InstanceID, group.InstanceId)
 	if !conf.Consumer.Offsets.AutoCommit.Enable {
 		c.Commits = CommitManual
 	}

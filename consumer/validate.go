@@ -74,9 +74,7 @@ func (c *Config) validate() error {
 	if c.Callbacks == nil {
 		c.Callbacks = callbacks.Funcs{}
 	}
-	if c.Logger == nil {
-		c.Logger = slog.Default()
-	}
+	c.Logger = cmp.Or(c.Logger, slog.Default())
 
 	errs = append(errs, c.Nudge.validate())
 	if c.Sentinel != nil {

@@ -107,8 +107,6 @@ func (h *history) await(result <-chan error, began time.Time, s *step) error {
 			limit /= 5 // 1 s by default, which is how long a real consumer waits for OnPrepare
 		}
 	}
-	timer := time.NewTimer(limit)
-	defer timer.Stop()
 	select {
 	case err := <-result:
 		if s.ends == lives && time.Since(began) >= h.patience {
@@ -117,7 +115,7 @@ func (h *history) await(result <-chan error, began time.Time, s *step) error {
 			return errHung
 		}
 		return err
-	case <-timer.C:
+	case <-time.After(limit):
 		h.hang()
 		if s.ends == lives {
 			h.fault(ruleReturns, "%s did not return after its %v deadline", s.kind, h.patience)
@@ -146,21 +144,18 @@ var errReported = errors.New("reported")
 // is the hook's name, for fault reports. After an error, f may still be
 // running, so do not read its results.
 func (h *history) bounded(what string, f func() error) error {
-	timer := time.NewTimer(h.patience)
-	defer timer.Stop()
 	select {
 	case err := <-run(f):
-		var panicked *panicError
-		switch {
+		switch _, panicked := errors.AsType[*panicError](err); {
 		case err == nil:
 			return nil
-		case errors.As(err, &panicked):
+		case panicked:
 			h.fault(rulePanics, "%s %v", what, err)
 		default:
 			h.fault(ruleErrors, "%s failed: %v", what, err)
 		}
 		return errReported
-	case <-timer.C:
+	case <-time.After(h.patience):
 		h.hang()
 		h.fault(ruleReturns, "%s did not return within %v", what, h.patience)
 		return errHung

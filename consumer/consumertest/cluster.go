@@ -183,9 +183,7 @@ func (c *Cluster) tuned(cfg consumer.Config, traces *traceLog) consumer.Config {
 	if cfg.GroupProtocol != consumer.GroupProtocolConsumer {
 		cfg.HandOver.Grace = cmp.Or(cfg.HandOver.Grace, 20*time.Millisecond)
 	}
-	if cfg.Logger == nil {
-		cfg.Logger = slog.New(slog.DiscardHandler)
-	}
+	cfg.Logger = cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler))
 	cfg.Trace = &traceWriter{traces: traces, also: cfg.Trace}
 	return cfg
 }

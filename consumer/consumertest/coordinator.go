@@ -9,6 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/assignkit/assignkit/internal/wait"
 )
 
 // KillCoordinator simulates a coordinator outage. It closes the coordinator's
@@ -66,10 +68,9 @@ var groupRequests = []kmsg.Key{
 
 // An outage makes a coordinator unavailable.
 type outage struct {
-	cut     *roll
-	unknown *kfake.FaultHandle
-	over    chan struct{}
-	once    sync.Once
+	cut  *roll
+	over chan struct{}
+	end  func() // ends the outage; further calls do nothing
 }
 
 var errAway = errors.New("coordinator outage")
@@ -78,14 +79,18 @@ var errAway = errors.New("coordinator outage")
 func (c *Cluster) cut(group string) *outage {
 	fake := c.inside.Fake()
 	o := &outage{cut: newRoll(), over: make(chan struct{})}
-	o.unknown = fake.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.FindCoordinator}, Group: group, Err: kerr.CoordinatorNotAvailable, Count: -1})
+	unknown := fake.Fault(kfake.Fault{
+		Keys: []kmsg.Key{kmsg.FindCoordinator}, Group: group, Err: kerr.CoordinatorNotAvailable, Count: -1,
+	})
+	o.end = sync.OnceFunc(func() {
+		close(o.over)
+		unknown.Remove()
+	})
 	for _, key := range groupRequests {
 		fake.ControlKey(int16(key), func(r kmsg.Request) (kmsg.Response, error, bool) {
-			select {
-			case <-o.over:
+			if wait.Closed(o.over) {
 				fake.DropControl()
 				return nil, nil, false
-			default:
 			}
 			of, member := whose(r)
 			if of != group {
@@ -100,13 +105,6 @@ func (c *Cluster) cut(group string) *outage {
 }
 
 func (o *outage) noticed() map[string]bool { return o.cut.all() }
-
-func (o *outage) end() {
-	o.once.Do(func() {
-		close(o.over)
-		o.unknown.Remove()
-	})
-}
 
 // whose returns a request's group id. For membership requests, it also returns
 // the member id. Commits use separate connections, so a failed commit does not

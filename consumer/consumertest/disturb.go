@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/assignkit/assignkit/internal/wait"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -230,11 +231,9 @@ func (c *Cluster) Slow(t testing.TB, delay time.Duration, requests ...Request) (
 
 	for _, key := range keys {
 		fake.ControlKey(int16(key), func(r kmsg.Request) (kmsg.Response, error, bool) {
-			select {
-			case <-over:
+			if wait.Closed(over) {
 				fake.DropControl()
 				return nil, nil, false
-			default:
 			}
 
 			if !slices.Contains(requests, key) && !slices.Contains(requests, purpose(r)) {
@@ -244,10 +243,8 @@ func (c *Cluster) Slow(t testing.TB, delay time.Duration, requests ...Request) (
 			// The request stays unhandled, so the broker responds as usual
 			// after the delay.
 			fake.SleepControl(func() {
-				timer := time.NewTimer(delay)
-				defer timer.Stop()
 				select {
-				case <-timer.C:
+				case <-time.After(delay):
 				case <-over:
 				case <-c.over:
 				}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/internal/partitionlist"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -68,14 +69,8 @@ var rules = []rule{{
 
 // clone returns a deep copy of a callback's arguments.
 func (g handed) clone() handed {
-	copied := func(list []strategy.TopicPartitions) []strategy.TopicPartitions {
-		list = slices.Clone(list)
-		for i := range list {
-			list[i].Partitions = slices.Clone(list[i].Partitions)
-		}
-		return list
-	}
-	g.Current, g.Partitions = copied(g.Current), copied(g.Partitions)
+	g.Current = partitionlist.Clone(g.Current)
+	g.Partitions = partitionlist.Clone(g.Partitions)
 	switch offsets := g.Offsets.(type) {
 	case map[strategy.TopicPartition]callbacks.Offset:
 		g.Offsets = maps.Clone(offsets)

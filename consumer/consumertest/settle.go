@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 
 	"github.com/assignkit/assignkit/internal/format/trace"
+	"github.com/assignkit/assignkit/internal/partitionlist"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -177,14 +178,8 @@ func (c *Cluster) unassigned(g *kfake.GroupInfo, reported []*trace.Rebalance) (l
 }
 
 // assigned returns the partitions assigned to a member, sorted.
-func assigned(m *kfake.GroupMember) (list []strategy.TopicPartition) {
-	for topic, partitions := range m.Assignment {
-		for _, p := range partitions {
-			list = append(list, strategy.TopicPartition{Topic: topic, Partition: p})
-		}
-	}
-	slices.SortFunc(list, strategy.TopicPartition.Compare)
-	return list
+func assigned(m *kfake.GroupMember) []strategy.TopicPartition {
+	return partitionlist.Flatten(partitionlist.FromMap(m.Assignment))
 }
 
 // describe formats the group's state for failure messages.

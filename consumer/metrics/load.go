@@ -50,14 +50,10 @@ func (g *loadGauges) collect(out chan<- prometheus.Metric, s *consumer.LoadStats
 	for _, p := range s.Partitions {
 		topic := groupmetrics.Text(p.Partition.Topic)
 		partition := strconv.Itoa(int(p.Partition.Partition))
-		hot := 0.0
-		if p.TooHot {
-			hot = 1
-		}
 		if !isUnknown(p) {
 			gauge(g.share, p.Share, topic, partition)
 		}
-		gauge(g.tooHot, hot, topic, partition)
+		gauge(g.tooHot, groupmetrics.OneIf(p.TooHot), topic, partition)
 	}
 }
 

@@ -13,6 +13,7 @@ import (
 	"github.com/assignkit/assignkit/consumer/internal/saramahost/balance"
 	"github.com/assignkit/assignkit/internal/call"
 	"github.com/assignkit/assignkit/internal/group/protocol"
+	"github.com/assignkit/assignkit/internal/kafka/nullable"
 	"github.com/assignkit/assignkit/internal/partitionlist"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -196,9 +197,7 @@ func (a *assignor) describe(
 				return topics[topic] == nil || member.Draining && staying[topic]
 			}),
 		}
-		if member.Rack != "" {
-			meta.RackID = &member.Rack
-		}
+		meta.RackID = nullable.Of(member.Rack)
 		for _, t := range member.Owned {
 			meta.OwnedPartitions = append(meta.OwnedPartitions,
 				&sarama.OwnedPartition{Topic: t.Topic, Partitions: slices.Clone(t.Partitions)})

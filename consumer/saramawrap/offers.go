@@ -11,9 +11,9 @@ import (
 
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer/internal/saramahost/balance"
-	"github.com/assignkit/assignkit/consumer/internal/wait"
 	"github.com/assignkit/assignkit/internal/group/rejoin"
 	"github.com/assignkit/assignkit/internal/host"
+	"github.com/assignkit/assignkit/internal/wait"
 )
 
 // errJoinAgain is returned from Setup to end a session that the application

@@ -43,7 +43,7 @@ func askOuter() (*session, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrStart, err)
 	}
-	conn, far, err := pair()
+	conn, far, err := sentinelproto.Pair(unix.SOCK_STREAM)
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrStart, err)
 	}

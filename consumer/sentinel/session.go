@@ -5,8 +5,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/assignkit/assignkit/consumer/internal/wait"
 	"github.com/assignkit/assignkit/internal/kafka/sentinelproto"
+	"github.com/assignkit/assignkit/internal/wait"
 )
 
 // A session is the connection to one sentinel process. A goroutine writes
@@ -25,14 +25,17 @@ type session struct {
 	written chan struct{} // closed when the queue is flushed or the stream breaks
 	broken  bool
 	over    bool // no more messages may be sent
-	wake    chan struct{}
+	wake    wait.Signal
 }
 
 // newSession returns a session over conn. The caller closes the ended channel
 // when the sentinel exits. If that channel is nil, EOF on conn signals the
 // exit.
 func newSession(conn net.Conn, ended chan struct{}, kill func() error) *session {
-	s := &session{conn: conn, kill: kill, ready: make(chan error, 1), ended: ended, wake: make(chan struct{}, 1), written: make(chan struct{})}
+	s := &session{
+		conn: conn, kill: kill, ready: make(chan error, 1), ended: ended,
+		wake: wait.NewSignal(), written: make(chan struct{}),
+	}
 	close(s.written)
 	byStream := ended == nil
 	if byStream {
@@ -60,12 +63,8 @@ func (s *session) send(message *sentinelproto.Message, timeout time.Duration) bo
 
 	// The writer closes s.written whenever it has emptied the queue, so the
 	// next message needs a new channel.
-	if len(s.waiting) == 0 {
-		select {
-		case <-s.written:
-			s.written = make(chan struct{})
-		default: // the previous message is still being written
-		}
+	if len(s.waiting) == 0 && wait.Closed(s.written) { // if it is open, the previous message is still being written
+		s.written = make(chan struct{})
 	}
 
 	// The sentinel needs only the latest state and the latest token.
@@ -80,10 +79,7 @@ func (s *session) send(message *sentinelproto.Message, timeout time.Duration) bo
 	written := s.written
 	s.mu.Unlock()
 
-	select {
-	case s.wake <- struct{}{}:
-	default:
-	}
+	s.wake.Notify()
 
 	if timeout == 0 {
 		return true
@@ -149,9 +145,7 @@ func (s *session) write() {
 }
 
 func (s *session) closeWritten() {
-	select {
-	case <-s.written:
-	default:
+	if !wait.Closed(s.written) {
 		close(s.written)
 	}
 }
@@ -181,9 +175,6 @@ func (s *session) abandon() (err error) {
 	s.mu.Lock()
 	s.broken, s.over = true, true
 	s.mu.Unlock()
-	select {
-	case s.wake <- struct{}{}:
-	default:
-	}
+	s.wake.Notify()
 	return err
 }

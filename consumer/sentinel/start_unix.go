@@ -6,7 +6,6 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
-	"net"
 	"os"
 	"os/exec"
 	"runtime"
@@ -85,7 +84,7 @@ func startChild() (*session, error) {
 		return nil, fmt.Errorf("%w: %w", ErrStart, err)
 	}
 
-	conn, far, err := pair()
+	conn, far, err := sentinelproto.Pair(unix.SOCK_STREAM)
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrStart, err)
 	}
@@ -139,19 +138,4 @@ func (t *tail) Write(p []byte) (int, error) {
 	*t = append(*t, p...)
 	*t = (*t)[max(0, len(*t)-maxTail):]
 	return len(p), nil
-}
-
-// pair returns both ends of a stream socket, marked close-on-exec.
-func pair() (net.Conn, *os.File, error) {
-	near, far, err := sentinelproto.Pair(unix.SOCK_STREAM)
-	if err != nil {
-		return nil, nil, err
-	}
-	conn, err := net.FileConn(near)
-	_ = near.Close() // conn has its own copy of the descriptor
-	if err != nil {
-		_ = far.Close()
-		return nil, nil, err
-	}
-	return conn, far, nil
 }

@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 
 	"github.com/assignkit/assignkit/consumer"
+	"github.com/assignkit/assignkit/internal/wait"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -115,10 +116,8 @@ func (t *Table[K, V]) Wait(ctx context.Context) error {
 	t.mu.RLock()
 	done := t.done
 	t.mu.RUnlock()
-	select {
-	case <-done:
+	if wait.Closed(done) {
 		return nil
-	default:
 	}
 	select {
 	case <-done:

@@ -1,6 +1,7 @@
 package tracing
 
 import (
+	"cmp"
 	"context"
 
 	"go.opentelemetry.io/otel"
@@ -108,12 +109,8 @@ type Tracer struct {
 // New returns a tracer. The tracer needs no closing, because the provider
 // flushes the spans.
 func New(cfg Config) *Tracer {
-	if cfg.Provider == nil {
-		cfg.Provider = otel.GetTracerProvider()
-	}
-	if cfg.Propagator == nil {
-		cfg.Propagator = otel.GetTextMapPropagator()
-	}
+	cfg.Provider = cmp.Or(cfg.Provider, otel.GetTracerProvider())
+	cfg.Propagator = cmp.Or(cfg.Propagator, otel.GetTextMapPropagator())
 	common := []attribute.KeyValue{semconv.MessagingSystemKafka}
 	if cfg.Group != "" {
 		common = append(common, semconv.MessagingConsumerGroupName(cfg.Group))

@@ -116,11 +116,9 @@ func (a *App) BecomesReady() {
 
 // Asked counts the rebalances that the member has triggered because of signals.
 func (a *App) Asked() int {
-	a.Mu.Lock()
-	defer a.Mu.Unlock()
 	n := 0
-	for _, e := range a.Events {
-		if b, ok := e.(consumer.RebalanceBegan); ok && b.Cause == "signals" {
+	for _, e := range membertest.EventsOf[consumer.RebalanceBegan](a.Member) {
+		if e.Cause == "signals" {
 			n++
 		}
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/assignkit/assignkit/internal/kafka/embedded"
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
+	"github.com/assignkit/assignkit/internal/wait"
 )
 
 // StartCluster starts an embedded cluster with topics.
@@ -28,9 +29,7 @@ func DeleteTopic(t *testing.T, cluster *embedded.Cluster, topic string) {
 func Hold(fake *kfake.Cluster, key kmsg.Key) (entered chan struct{}, release chan struct{}) {
 	entered, release = make(chan struct{}, 1000), make(chan struct{})
 	fake.ControlKey(int16(key), func(kmsg.Request) (kmsg.Response, error, bool) {
-		select {
-		case <-release:
-		default:
+		if !wait.Closed(release) {
 			fake.KeepControl()
 			entered <- struct{}{}
 			fake.SleepControl(func() { <-release })

@@ -1,6 +1,7 @@
 package apitest
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"testing"
@@ -10,8 +11,10 @@ import (
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer"
 	"github.com/assignkit/assignkit/consumer/saramagroup"
+	"github.com/assignkit/assignkit/internal/partitionlist"
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 	"github.com/assignkit/assignkit/internal/testkit/membertest"
+	"github.com/assignkit/assignkit/strategy"
 )
 
 // NewSaramaGroup returns a group of package saramagroup whose member has the
@@ -70,9 +73,7 @@ type SaramaApp struct {
 // StartSarama runs a SaramaApp until the test ends.
 func StartSarama(t *testing.T, name string, cfg consumer.Config) *SaramaApp {
 	t.Helper()
-	if cfg.Sarama == nil {
-		cfg.Sarama = embeddedtest.ConfigFor(cfg.Brokers)
-	}
+	cfg.Sarama = cmp.Or(cfg.Sarama, embeddedtest.ConfigFor(cfg.Brokers))
 	m := membertest.New(t, name)
 	group, err := NewSaramaGroup(m.Watch(cfg))
 	if err != nil {
@@ -86,11 +87,7 @@ func StartSarama(t *testing.T, name string, cfg consumer.Config) *SaramaApp {
 
 // Setup notes how many partitions the session claims.
 func (a *SaramaApp) Setup(s sarama.ConsumerGroupSession) error {
-	claimed := 0
-	for _, partitions := range s.Claims() {
-		claimed += len(partitions)
-	}
-	a.Notef("setup %d", claimed)
+	a.Notef("setup %d", strategy.Count(partitionlist.FromMap(s.Claims())))
 	return nil
 }
 

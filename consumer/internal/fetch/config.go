@@ -110,9 +110,7 @@ func (c *Config) validate() error {
 
 	c.ReplicaRefresh = min(cmp.Or(c.ReplicaRefresh, c.Refresh), c.Refresh)
 	c.MaxBackoff = max(c.MaxBackoff, c.Backoff)
-	if c.Logger == nil {
-		c.Logger = slog.Default()
-	}
+	c.Logger = cmp.Or(c.Logger, slog.Default())
 	return err
 }
 
@@ -120,8 +118,6 @@ func orDefault[N int32 | int64 | time.Duration](name string, n *N, zero N) error
 	if *n < 0 {
 		return fmt.Errorf("fetch: invalid %s %v; it cannot be negative", name, *n)
 	}
-	if *n == 0 {
-		*n = zero
-	}
+	*n = cmp.Or(*n, zero)
 	return nil
 }

@@ -1,11 +1,12 @@
 package fetch
 
 import (
+	"cmp"
 	"context"
 	"time"
 
 	"github.com/assignkit/assignkit/callbacks"
-	"github.com/assignkit/assignkit/consumer/internal/wait"
+	"github.com/assignkit/assignkit/internal/wait"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -189,10 +190,7 @@ func (p *Partition) State() State {
 	s := State{
 		Next: p.next.Offset, HighWatermark: p.highWatermark, End: p.readable, LogStart: p.logStart,
 		Rejected: p.rejected, Answered: p.answered, Full: p.full, Missing: p.missing, Bytes: p.bytes,
-		Err: p.transientErr,
-	}
-	if p.err != nil {
-		s.Err = p.err
+		Err: cmp.Or(p.err, p.transientErr),
 	}
 	if p.session != nil && p.session.answered.After(s.Answered) { // session responses omit unchanged partitions
 		s.Answered = p.session.answered

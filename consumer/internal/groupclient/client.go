@@ -1,6 +1,7 @@
 package groupclient
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -102,9 +103,7 @@ type Delivery struct {
 // to the deliver function, on the connection's goroutine. It stops doing so
 // once Close has been called.
 func New(cfg Config, deliver func(Delivery)) *Client {
-	if cfg.Logger == nil {
-		cfg.Logger = slog.New(slog.DiscardHandler)
-	}
+	cfg.Logger = cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler))
 	if cfg.TopicID == nil {
 		cfg.TopicID, cfg.UnknownID = func(string) (none [16]byte) { return none }, func() {}
 	}

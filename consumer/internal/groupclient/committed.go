@@ -12,11 +12,11 @@ import (
 
 	"github.com/IBM/sarama"
 
-	"github.com/assignkit/assignkit/consumer/internal/wait"
 	"github.com/assignkit/assignkit/internal/group/wire"
 	"github.com/assignkit/assignkit/internal/kafka/conn"
 	"github.com/assignkit/assignkit/internal/kafka/transport"
 	"github.com/assignkit/assignkit/internal/loglimit"
+	"github.com/assignkit/assignkit/internal/wait"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -151,7 +151,7 @@ func (c *Client) fetchUntilAnswered(
 				return found, err
 			}
 		} else if transport.KindOf(err) == transport.Final {
-			return nil, fmt.Errorf("the committed offsets of group %s: %w", c.cfg.Group, advise(err, c.cfg.Group))
+			return nil, fmt.Errorf("the committed offsets of group %s: %w", c.cfg.Group, Advise(err, c.cfg.Group))
 		}
 
 		if ctx.Err() == nil {
@@ -181,8 +181,8 @@ func unanswered(cause, last error, partitions int) error {
 	return err
 }
 
-// advise adds a hint about the missing ACL to an authorisation error.
-func advise(err error, group string) error {
+// Advise adds a hint about the missing ACL to an authorisation error.
+func Advise(err error, group string) error {
 	switch {
 	case errors.Is(err, sarama.ErrGroupAuthorizationFailed):
 		return fmt.Errorf("%w; an ACL is missing: Read on Group %s", err, group)
@@ -355,7 +355,7 @@ func decodeOffsets(
 		case fetched.code == transport.ErrUnknownTopicID:
 			refused[part] = errUnknownID
 		case ofTopic(fetched.code):
-			refused[part] = advise(fetched.code, group)
+			refused[part] = Advise(fetched.code, group)
 		case fetched.code != sarama.ErrNoError:
 			return nil, fmt.Errorf("%s-%d: %w", part.Topic, part.Partition, fetched.code)
 		case fetched.Offset.Offset == sarama.OffsetOldest: // Sarama's ResetOffset commits this in place of no offset

@@ -9,10 +9,10 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/assignkit/assignkit/consumer/internal/wait"
 	"github.com/assignkit/assignkit/internal/group/membership"
 	"github.com/assignkit/assignkit/internal/group/wire"
 	"github.com/assignkit/assignkit/internal/kafka/conn"
+	"github.com/assignkit/assignkit/internal/wait"
 )
 
 // A connection sends one class of requests (a [membership.Lane]) in order, on

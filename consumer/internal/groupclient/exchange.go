@@ -10,6 +10,7 @@ import (
 
 	"github.com/assignkit/assignkit/internal/group/protocol"
 	"github.com/assignkit/assignkit/internal/group/wire"
+	"github.com/assignkit/assignkit/internal/kafka/nullable"
 	"github.com/assignkit/assignkit/internal/kafka/transport"
 )
 
@@ -46,9 +47,9 @@ const firstStaticJoin = 5
 
 func (s socket) join(ctx context.Context, r *wire.Join, timeout time.Duration) (wire.Reply, error) {
 	request := &kmsg.JoinGroupRequest{
-		Version: s.Version(kmsg.JoinGroup), Group: r.Group, MemberID: r.MemberID, InstanceID: optional(r.InstanceID),
+		Version: s.Version(kmsg.JoinGroup), Group: r.Group, MemberID: r.MemberID, InstanceID: nullable.Of(r.InstanceID),
 		SessionTimeoutMillis: milliseconds(r.Session), RebalanceTimeoutMillis: milliseconds(r.Rebalance),
-		ProtocolType: protocolType, Reason: optional(short(r.Reason)),
+		ProtocolType: protocolType, Reason: nullable.Of(short(r.Reason)),
 	}
 	if request.Version < 0 || r.InstanceID != "" && request.Version < firstStaticJoin {
 		return wire.JoinReply{Code: wire.UnsupportedVersion}, nil
@@ -66,11 +67,11 @@ func (s socket) join(ctx context.Context, r *wire.Join, timeout time.Duration) (
 
 	reply := wire.JoinReply{
 		Code: wire.Code(resp.ErrorCode), MemberID: resp.MemberID, Generation: resp.Generation,
-		Protocol: text(resp.Protocol), Leader: resp.LeaderID,
+		Protocol: nullable.Text(resp.Protocol), Leader: resp.LeaderID,
 	}
 	for _, m := range resp.Members {
 		reply.Members = append(reply.Members,
-			protocol.JoinMember{ID: m.MemberID, InstanceID: text(m.InstanceID), Metadata: m.ProtocolMetadata})
+			protocol.JoinMember{ID: m.MemberID, InstanceID: nullable.Text(m.InstanceID), Metadata: m.ProtocolMetadata})
 	}
 	return reply, nil
 }
@@ -80,7 +81,7 @@ func (s socket) join(ctx context.Context, r *wire.Join, timeout time.Duration) (
 func (s socket) sync(ctx context.Context, r *wire.Sync, timeout time.Duration) (wire.Reply, error) {
 	request := &kmsg.SyncGroupRequest{
 		Version: s.Version(kmsg.SyncGroup), Group: r.Group, Generation: r.Generation, MemberID: r.MemberID,
-		InstanceID: optional(r.InstanceID), ProtocolType: new(protocolType), Protocol: &r.Protocol,
+		InstanceID: nullable.Of(r.InstanceID), ProtocolType: new(protocolType), Protocol: &r.Protocol,
 	}
 	if r.Protocol == "" {
 		request.Version = min(request.Version, 4) // later versions require the assignor's name
@@ -101,7 +102,7 @@ func (s socket) sync(ctx context.Context, r *wire.Sync, timeout time.Duration) (
 func (s socket) classicHeartbeat(ctx context.Context, r *wire.Heartbeat, timeout time.Duration) (wire.Reply, error) {
 	resp, err := transport.Do[*kmsg.HeartbeatResponse](ctx, s.Conn, &kmsg.HeartbeatRequest{
 		Version: s.Version(kmsg.Heartbeat), Group: r.Group, Generation: r.Generation, MemberID: r.MemberID,
-		InstanceID: optional(r.InstanceID),
+		InstanceID: nullable.Of(r.InstanceID),
 	}, timeout)
 	if err != nil {
 		return nil, err
@@ -111,7 +112,7 @@ func (s socket) classicHeartbeat(ctx context.Context, r *wire.Heartbeat, timeout
 
 func (s socket) leave(ctx context.Context, r *wire.Leave, timeout time.Duration) (wire.Reply, error) {
 	code, err := transport.LeaveGroup(ctx, s.Conn, r.Group, kmsg.LeaveGroupRequestMember{
-		MemberID: r.MemberID, InstanceID: optional(r.InstanceID), Reason: optional(short(r.Reason)),
+		MemberID: r.MemberID, InstanceID: nullable.Of(r.InstanceID), Reason: nullable.Of(short(r.Reason)),
 	}, timeout)
 	if err != nil {
 		return nil, err
@@ -130,20 +131,6 @@ func short(reason string) string {
 	return reason
 }
 
-func optional(s string) *string {
-	if s == "" {
-		return nil
-	}
-	return &s
-}
-
-func text(s *string) string {
-	if s == nil {
-		return ""
-	}
-	return *s
-}
-
 func milliseconds(d time.Duration) int32 { return int32(min(d.Milliseconds(), 1<<31-1)) }
 
 // heartbeat sends a ConsumerGroupHeartbeat request (KIP-848).
@@ -159,10 +146,10 @@ func (s socket) heartbeat(
 	request.Group = beat.Group
 	request.MemberID = beat.MemberID
 	request.MemberEpoch = beat.Epoch
-	request.InstanceID = optional(beat.InstanceID)
+	request.InstanceID = nullable.Of(beat.InstanceID)
 	if state := beat.State; state != nil {
-		request.RackID = optional(state.Rack)
-		request.ServerAssignor = optional(state.Assignor)
+		request.RackID = nullable.Of(state.Rack)
+		request.ServerAssignor = nullable.Of(state.Assignor)
 		request.RebalanceTimeoutMillis = milliseconds(state.Rebalance)
 
 		// Send empty values instead of null. Null means "unchanged", so a
@@ -184,7 +171,7 @@ func (s socket) heartbeat(
 	}
 
 	reply := wire.ConsumerHeartbeatReply{
-		Code: wire.Code(resp.ErrorCode), Message: text(resp.ErrorMessage), Epoch: resp.MemberEpoch,
+		Code: wire.Code(resp.ErrorCode), Message: nullable.Text(resp.ErrorMessage), Epoch: resp.MemberEpoch,
 		Interval: duration(resp.HeartbeatIntervalMillis), Throttle: duration(resp.ThrottleMillis),
 	}
 
@@ -225,7 +212,7 @@ func (s socket) describe(ctx context.Context, r *wire.ConsumerDescribe, timeout 
 		m := &g.Members[i]
 		reply.Members = append(reply.Members, wire.DescribedMember{
 			ID: m.MemberID, Epoch: m.MemberEpoch, Owned: listed(m.Assignment), Target: listed(m.TargetAssignment),
-			Topics: m.SubscribedTopics, Rack: text(m.RackID), InstanceID: text(m.InstanceID),
+			Topics: m.SubscribedTopics, Rack: nullable.Text(m.RackID), InstanceID: nullable.Text(m.InstanceID),
 		})
 	}
 	return reply, nil

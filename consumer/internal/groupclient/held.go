@@ -5,9 +5,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/assignkit/assignkit/consumer/internal/wait"
 	"github.com/assignkit/assignkit/internal/group/membership"
 	"github.com/assignkit/assignkit/internal/group/wire"
+	"github.com/assignkit/assignkit/internal/wait"
 )
 
 // waitsForMembers reports whether the response to a request waits for other

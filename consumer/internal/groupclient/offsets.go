@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/assignkit/assignkit/internal/group/wire"
+	"github.com/assignkit/assignkit/internal/kafka/nullable"
 	"github.com/assignkit/assignkit/internal/kafka/transport"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -49,7 +50,7 @@ func (s socket) commit(ctx context.Context, commit *wire.Commit, timeout time.Du
 	request.Group = commit.Group
 	request.MemberID = commit.MemberID
 	request.Generation = commit.Generation
-	request.InstanceID = optional(commit.InstanceID)
+	request.InstanceID = nullable.Of(commit.InstanceID)
 
 	ids := topicIDs{}
 	for i, o := range commit.Offsets {
@@ -146,7 +147,7 @@ func (s socket) fetchOffsets(
 	out := &fetchedOffsets{sarama.KError(resp.ErrorCode), make(map[strategy.TopicPartition]fetchedOffset, len(parts))}
 	add := func(topic string, p kmsg.OffsetFetchResponseTopicPartition) {
 		out.partitions[strategy.TopicPartition{Topic: topic, Partition: p.Partition}] = fetchedOffset{
-			Offset{p.Offset, p.LeaderEpoch, text(p.Metadata), ids[topic]}, sarama.KError(p.ErrorCode),
+			Offset{p.Offset, p.LeaderEpoch, nullable.Text(p.Metadata), ids[topic]}, sarama.KError(p.ErrorCode),
 		}
 	}
 	for _, t := range resp.Topics {

@@ -8,9 +8,9 @@ import (
 
 	"github.com/IBM/sarama"
 
-	"github.com/assignkit/assignkit/consumer/internal/wait"
 	"github.com/assignkit/assignkit/internal/group/wire"
 	"github.com/assignkit/assignkit/internal/kafka/conn"
+	"github.com/assignkit/assignkit/internal/wait"
 )
 
 // noGeneration marks a commit from outside the group.
@@ -61,15 +61,13 @@ func (c *Client) CommitAs(ctx context.Context, from Sender, offsets []wire.Offse
 			last = err
 			c.cfg.Logger.Debug("commit failed; retrying", "error", err, "after", delay)
 		}
-		select {
-		case <-ctx.Done():
+		if !wait.Sleep(ctx, delay) {
 			err := fmt.Errorf("the coordinator did not respond to a commit of %d offsets: %w", len(left),
 				context.Cause(ctx))
 			if last != nil {
 				err = fmt.Errorf("%w; before that: %w", err, last)
 			}
 			return nil, err
-		case <-time.After(delay):
 		}
 	}
 	return codes, nil

@@ -25,7 +25,6 @@ import (
 	"github.com/assignkit/assignkit/consumer/internal/groupclient"
 	"github.com/assignkit/assignkit/internal/group/wire"
 	"github.com/assignkit/assignkit/internal/group/workload"
-	"github.com/assignkit/assignkit/internal/kafka/transport"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -149,15 +148,10 @@ func (s *Store) commit(ctx context.Context, entries map[strategy.TopicPartition]
 		}
 	}
 
-	switch {
-	case err == nil:
-		return nil
-	case errors.Is(err, sarama.ErrGroupAuthorizationFailed):
-		err = fmt.Errorf("%w; an ACL is missing: Read on Group %s", err, s.group)
-	case transport.KindOf(err) == transport.Denied:
-		err = fmt.Errorf("%w; an ACL is missing: Read on Topic", err)
+	if err != nil {
+		return fmt.Errorf("storing load reports in group %s failed: %w", s.group, groupclient.Advise(err, s.group))
 	}
-	return fmt.Errorf("storing load reports in group %s failed: %w", s.group, err)
+	return nil
 }
 
 // A cache holds the reports that a store has read, and knows which of them need

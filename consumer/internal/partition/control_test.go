@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/assignkit/assignkit/callbacks"
-	"github.com/assignkit/assignkit/consumer/internal/wait"
+	"github.com/assignkit/assignkit/internal/wait"
 )
 
 // The partition's goroutine must see a seek before its fetch is closed. If it

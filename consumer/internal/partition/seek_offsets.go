@@ -12,8 +12,8 @@ import (
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer/internal/fetch"
 	"github.com/assignkit/assignkit/consumer/internal/offsetrule"
-	"github.com/assignkit/assignkit/consumer/internal/wait"
 	"github.com/assignkit/assignkit/internal/group/wire"
+	"github.com/assignkit/assignkit/internal/wait"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -66,7 +66,7 @@ func (w *Worker) knownLogStart() int64 {
 // would, after a crash, skip the records that the seek was to deliver again.
 func (w *Worker) LimitInFlight(ctx context.Context, next int64) (int64, error) {
 	// A broker that fails must not hold up a revocation.
-	giveUp := func(err error) bool { return isFinal(err) || err != nil && w.Stopped() }
+	giveUp := func(err error) bool { return IsFinal(err) || err != nil && w.Stopped() }
 	for w.Repositioned() {
 		offset, known := w.latestSeek().LimitInFlight(next)
 		if known {
@@ -111,8 +111,8 @@ func (t *Table) CheckInFlight(ctx context.Context, p strategy.TopicPartition, fi
 	}
 }
 
-// isFinal reports whether a fetch has failed for good.
-func isFinal(err error) bool {
+// IsFinal reports whether a fetch has failed for good.
+func IsFinal(err error) bool {
 	_, final := errors.AsType[*fetch.PartitionError](err)
 	return final
 }
@@ -175,7 +175,7 @@ func (t *Table) ResolveSeeks(
 	for _, w := range workers {
 		if t.needsLookupLocked(w) {
 			lookups.Go(func() {
-				if err := w.resolveSeek(ctx, isFinal); err != nil {
+				if err := w.resolveSeek(ctx, IsFinal); err != nil {
 					lost(w.At, fmt.Errorf("looking up the offset failed: %w", err))
 				}
 			})

@@ -6,7 +6,7 @@ import (
 
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer/internal/fetch"
-	"github.com/assignkit/assignkit/consumer/internal/wait"
+	"github.com/assignkit/assignkit/internal/wait"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -134,7 +134,7 @@ func (w *Worker) commitStart() {
 	wait.Until(w.Reading, func() bool {
 		_, known := f.Start()
 		err := f.State().Err
-		return known || isFinal(err) || isClosed(err) || w.Repositioned()
+		return known || IsFinal(err) || isClosed(err) || w.Repositioned()
 	})
 
 	first, known := f.Start()

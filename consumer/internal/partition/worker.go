@@ -193,7 +193,7 @@ func (w *Worker) run(previous *Worker) {
 // closing would replace by ErrClosed.
 func (w *Worker) closeFetch() {
 	f := w.Fetch.Load()
-	w.readFailed.Store(isFinal(f.State().Err))
+	w.readFailed.Store(IsFinal(f.State().Err))
 	f.Close()
 }
 

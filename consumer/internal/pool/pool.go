@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/assignkit/assignkit/consumer/internal/process"
-	"github.com/assignkit/assignkit/consumer/internal/wait"
+	"github.com/assignkit/assignkit/internal/wait"
 )
 
 // A Pool shares workers and memory between queues. It is safe for concurrent

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/assignkit/assignkit/consumer/internal/wait"
+	"github.com/assignkit/assignkit/internal/wait"
 )
 
 // Options configure a [Queue]. Open and InFlight run with the pool's lock held.

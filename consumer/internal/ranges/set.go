@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -20,7 +21,7 @@ import (
 	"github.com/assignkit/assignkit/consumer/internal/groupclient"
 	"github.com/assignkit/assignkit/consumer/internal/partition"
 	"github.com/assignkit/assignkit/consumer/internal/topics"
-	"github.com/assignkit/assignkit/consumer/internal/wait"
+	"github.com/assignkit/assignkit/internal/wait"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -349,12 +350,8 @@ func (s *Set) reader(p strategy.TopicPartition) *reader {
 	return s.readers[p]
 }
 
-func (s *Set) list() (list []*reader) {
+func (s *Set) list() []*reader {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for _, r := range s.readers {
-		list = append(list, r)
-	}
-	slices.SortFunc(list, func(a, b *reader) int { return a.At.Compare(b.At) })
-	return list
+	return slices.SortedFunc(maps.Values(s.readers), func(a, b *reader) int { return a.At.Compare(b.At) })
 }

@@ -2,6 +2,7 @@
 package readiness
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"reflect"
@@ -61,9 +62,7 @@ func (p *Problems) SetFailure(key any, grace time.Duration, err error) {
 	p.set(key, grace, err)
 	is := p.all[key]
 	is.lastFailed = time.Now()
-	if is.firstFailed.IsZero() {
-		is.firstFailed = is.lastFailed
-	}
+	is.firstFailed = cmp.Or(is.firstFailed, is.lastFailed)
 	p.all[key] = is
 }
 

@@ -16,7 +16,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/assignkit/assignkit/consumer/internal/wait"
+	"github.com/assignkit/assignkit/internal/wait"
 )
 
 // Grace is how long the application's code has to return after its context was

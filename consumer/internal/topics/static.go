@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/assignkit/assignkit/consumer/internal/wait"
+	"github.com/assignkit/assignkit/internal/wait"
 )
 
 // RetryInterval is how long a [Static] watcher waits before it requests a

@@ -2,7 +2,6 @@ package grouplog
 
 import (
 	"encoding/base64"
-	"encoding/binary"
 	"fmt"
 	"time"
 	"unicode/utf8"
@@ -86,11 +85,8 @@ func (r Record) consumer(key, value []byte) (Record, error) {
 	}
 
 	// The value starts with a version of its own.
-	if len(value) < 2 {
-		return r, fmt.Errorf("value of %s of %d bytes: %w", r.Kind, len(value), ErrMalformed)
-	}
-	if v := int16(binary.BigEndian.Uint16(value)); v != 0 {
-		return r, fmt.Errorf("value of %s of version %d: %w", r.Kind, v, ErrUnknown)
+	if err := r.version(value, 0); err != nil {
+		return r, err
 	}
 
 	fields := &flexible{kbin.Reader{Src: value[2:]}}

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kbin"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/assignkit/assignkit/internal/kafka/nullable"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -165,7 +166,7 @@ func (r Record) commit(key, value []byte) (Record, error) {
 		return r, nil
 	}
 
-	if err := r.version(value); err != nil {
+	if err := r.version(value, newestValue); err != nil {
 		return r, err
 	}
 	v := kmsg.OffsetCommitValue{LeaderEpoch: -1} // older versions have no leader epoch
@@ -191,7 +192,7 @@ func (r Record) group(key, value []byte) (Record, error) {
 		return r, nil
 	}
 
-	if err := r.version(value); err != nil {
+	if err := r.version(value, newestValue); err != nil {
 		return r, err
 	}
 	var stored kmsg.GroupMetadataValue
@@ -201,7 +202,7 @@ func (r Record) group(key, value []byte) (Record, error) {
 
 	r.State = &GroupValue{
 		ProtocolType: stored.ProtocolType, Generation: stored.Generation,
-		Protocol: orEmpty(stored.Protocol), Leader: orEmpty(stored.Leader),
+		Protocol: nullable.Text(stored.Protocol), Leader: nullable.Text(stored.Leader),
 		Members: make([]GroupMember, len(stored.Members)),
 	}
 	if stored.CurrentStateTimestamp >= 0 {
@@ -210,7 +211,7 @@ func (r Record) group(key, value []byte) (Record, error) {
 	for i := range stored.Members {
 		member := &stored.Members[i]
 		r.State.Members[i] = GroupMember{
-			ID: member.MemberID, InstanceID: orEmpty(member.InstanceID),
+			ID: member.MemberID, InstanceID: nullable.Text(member.InstanceID),
 			ClientID: member.ClientID, Host: member.ClientHost,
 			SessionTimeout:   milliseconds(member.SessionTimeoutMillis),
 			RebalanceTimeout: milliseconds(member.RebalanceTimeoutMillis),
@@ -222,21 +223,14 @@ func (r Record) group(key, value []byte) (Record, error) {
 
 // version rejects unknown value versions, which could otherwise be misread as
 // older ones.
-func (r Record) version(value []byte) error {
+func (r Record) version(value []byte, newest int16) error {
 	if len(value) < 2 {
 		return fmt.Errorf("value of %s of %d bytes: %w", r.Kind, len(value), ErrMalformed)
 	}
-	if v := int16(binary.BigEndian.Uint16(value)); v < 0 || v > newestValue {
+	if v := int16(binary.BigEndian.Uint16(value)); v < 0 || v > newest {
 		return fmt.Errorf("value of %s of version %d: %w", r.Kind, v, ErrUnknown)
 	}
 	return nil
-}
-
-func orEmpty(s *string) string {
-	if s == nil {
-		return ""
-	}
-	return *s
 }
 
 func milliseconds(n int32) time.Duration { return time.Duration(n) * time.Millisecond }

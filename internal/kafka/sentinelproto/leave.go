@@ -13,7 +13,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/assignkit/assignkit/internal/group/wire"
+	"github.com/assignkit/assignkit/internal/kafka/nullable"
 	"github.com/assignkit/assignkit/internal/kafka/transport"
+	"github.com/assignkit/assignkit/internal/wait"
 )
 
 const (
@@ -31,7 +33,7 @@ const reason = "the member's process has died; its sentinel leaves the group for
 func (s *sentinel) leave(ctx context.Context) error {
 	coordinator := s.member.Coordinator
 	var last error
-	for wait := leastWait; ; wait = min(2*wait, mostWait) {
+	for pause := leastWait; ; pause = min(2*pause, mostWait) {
 		var done bool
 		done, last = s.attempt(ctx, coordinator)
 		if done {
@@ -39,10 +41,8 @@ func (s *sentinel) leave(ctx context.Context) error {
 		}
 
 		coordinator = "" // the coordinator may have moved, so look it up again
-		select {
-		case <-ctx.Done():
+		if !wait.Sleep(ctx, pause) {
 			return errors.Join(last, ctx.Err())
-		case <-time.After(wait):
 		}
 	}
 }
@@ -66,9 +66,7 @@ func (s *sentinel) attempt(ctx context.Context, coordinator string) (done bool, 
 	defer c.Close()
 
 	member := kmsg.LeaveGroupRequestMember{MemberID: s.member.ID, Reason: new(reason)}
-	if s.hello.Instance != "" {
-		member.InstanceID = &s.hello.Instance
-	}
+	member.InstanceID = nullable.Of(s.hello.Instance)
 	code, err := transport.LeaveGroup(ctx, c, s.hello.Group, member, patience)
 	if err != nil {
 		return false, fmt.Errorf("leaving group %s: %w", s.hello.Group, err)

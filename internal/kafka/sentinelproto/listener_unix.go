@@ -23,17 +23,11 @@ type Listener struct {
 
 // NewListener opens a listener.
 func NewListener() (*Listener, error) {
-	near, far, err := Pair(unix.SOCK_DGRAM)
+	conn, far, err := Pair(unix.SOCK_DGRAM)
 	if err != nil {
 		return nil, err
 	}
 
-	conn, err := net.FileConn(near)
-	_ = near.Close() // conn has its own file descriptor
-	if err != nil {
-		_ = far.Close()
-		return nil, err
-	}
 	return &Listener{conn: conn.(*net.UnixConn), far: far}, nil
 }
 

@@ -37,9 +37,7 @@ func Keep(ctx context.Context, stream io.ReadWriter) Outcome {
 	ctx, cancel := context.WithTimeout(ctx, s.hello.Patience)
 	defer cancel()
 	out.Err = s.leave(ctx)
-	if out.Err == nil {
-		out.Left = true
-	}
+	out.Left = out.Err == nil
 
 	nudge.Send(s.member.Peers, s.member.Key)
 	return out

@@ -24,6 +24,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/assignkit/assignkit/internal/kafka/conn"
+	"github.com/assignkit/assignkit/internal/wait"
 )
 
 // ErrTooLarge is the error of a response above sarama.MaxResponseSize.
@@ -176,12 +177,8 @@ func (c *Conn) do(ctx context.Context, request kmsg.Request, timeout time.Durati
 
 	// Wait out the throttle time first, as the SASL session may expire
 	// meanwhile.
-	if wait := time.Until(c.mutedUntil); wait > 0 {
-		select {
-		case <-time.After(wait):
-		case <-ctx.Done():
-			return nil, context.Cause(ctx)
-		}
+	if muted := time.Until(c.mutedUntil); muted > 0 && !wait.Sleep(ctx, muted) {
+		return nil, context.Cause(ctx)
 	}
 	if err := c.reauthenticate(ctx); err != nil {
 		return nil, err

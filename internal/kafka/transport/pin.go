@@ -1,6 +1,7 @@
 package transport
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -13,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/assignkit/assignkit/internal/kafka/conn"
+	"github.com/assignkit/assignkit/internal/wait"
 )
 
 // A ForeignError says that a broker belongs to another cluster.
@@ -42,7 +44,7 @@ type Pin struct {
 	LenientVersions bool
 
 	report    func(addr string, err error)
-	refused   chan struct{} // signalled when a broker of another cluster responds
+	refused   wait.Signal   // signalled when a broker of another cluster responds
 	responses atomic.Uint64 // counts the responses of the pinned cluster
 
 	ignoresVersions atomic.Bool // a broker has ignored ApiVersions, but responded to the next request
@@ -54,7 +56,7 @@ type Pin struct {
 // NewPin returns a pin for a cluster id, or for the first id that a broker
 // reports if id is "". The pin calls report for each broker that it refuses.
 func NewPin(gate *conn.Gate, id string, report func(addr string, err error)) *Pin {
-	return &Pin{Gate: gate, id: id, report: report, refused: make(chan struct{}, 1)}
+	return &Pin{Gate: gate, id: id, report: report, refused: wait.NewSignal()}
 }
 
 // ClusterID returns the pinned id, or "" if no broker has reported one.
@@ -119,9 +121,7 @@ func (p *Pin) check(addr string, r *kmsg.MetadataResponse) error {
 	}
 
 	p.mu.Lock()
-	if p.id == "" {
-		p.id = *r.ClusterID
-	}
+	p.id = cmp.Or(p.id, *r.ClusterID)
 	want := p.id
 	p.mu.Unlock()
 	if *r.ClusterID == want {
@@ -130,10 +130,7 @@ func (p *Pin) check(addr string, r *kmsg.MetadataResponse) error {
 
 	err := &ForeignError{Got: *r.ClusterID, Want: want}
 	p.report(addr, err)
-	select {
-	case p.refused <- struct{}{}:
-	default:
-	}
+	p.refused.Notify()
 	return err
 }
 
@@ -168,12 +165,7 @@ func (p *Pin) AwaitMove(ctx context.Context, conf *sarama.Config, brokers *conn.
 // moveAfter.
 func (p *Pin) staysSilent(ctx context.Context, count uint64) bool {
 	for range moveAfter / time.Second {
-		select {
-		case <-ctx.Done():
-			return false
-		case <-time.After(time.Second):
-		}
-		if p.responses.Load() != count {
+		if !wait.Sleep(ctx, time.Second) || p.responses.Load() != count {
 			return false
 		}
 	}

@@ -12,7 +12,7 @@ import (
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer/internal/commit"
 	"github.com/assignkit/assignkit/consumer/internal/partition"
-	"github.com/assignkit/assignkit/consumer/internal/wait"
+	"github.com/assignkit/assignkit/internal/wait"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -134,11 +134,7 @@ func (m *Member) commitMarks(ctx context.Context, feeds []*feed) commit.Failures
 	}
 
 	reported := maps.Clone(failed)
-	for p, err := range failed {
-		if errors.Is(err, partition.ErrSeeked) {
-			delete(reported, p)
-		}
-	}
+	maps.DeleteFunc(reported, func(_ strategy.TopicPartition, err error) bool { return isSeeked(err) })
 	m.Committer.ReportFailures(reported)
 	return failed
 }

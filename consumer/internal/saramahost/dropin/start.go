@@ -12,7 +12,7 @@ import (
 	"github.com/assignkit/assignkit/consumer/internal/finished"
 	"github.com/assignkit/assignkit/consumer/internal/partition"
 	"github.com/assignkit/assignkit/consumer/internal/saramahost/resume"
-	"github.com/assignkit/assignkit/consumer/internal/wait"
+	"github.com/assignkit/assignkit/internal/wait"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -187,7 +187,7 @@ func (c *claim) open() error {
 		}
 		state = current.State()
 		first, known = current.Start()
-		return isFinal(state.Err) || isRefusal(state.Err) || known && state.End >= 0
+		return partition.IsFinal(state.Err) || isRefusal(state.Err) || known && state.End >= 0
 	}
 	ready = wait.Until(c.ctx, settled)
 	for ready && !known && IsRoutine(state.Err) { // the claim waits as long as Sarama's lookup would
@@ -293,16 +293,11 @@ func (c *claim) lookUp(which int64) (int64, error) {
 	}
 }
 
-func isFinal(err error) bool {
-	_, final := errors.AsType[*fetch.PartitionError](err)
-	return final
-}
-
 // isRefusal reports whether a partition's leader keeps failing to serve it. A
 // claim waits only for a leader, as in Sarama.
 func isRefusal(err error) bool {
 	waiting := errors.Is(err, fetch.ErrNoLeader) || errors.Is(err, fetch.ErrMissing) || errors.Is(err, fetch.ErrClosed)
-	return err != nil && !waiting && !isFinal(err)
+	return err != nil && !waiting && !partition.IsFinal(err)
 }
 
 // noteStart records where the claim begins, given the first fetch.

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/assignkit/assignkit/consumer/internal/wait"
+	"github.com/assignkit/assignkit/internal/wait"
 )
 
 // A deployment has the settings of a Kubernetes Deployment.

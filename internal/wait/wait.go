@@ -1,5 +1,4 @@
-// Package wait has the backoff and synchronisation helpers that the consumer's
-// packages share.
+// Package wait has helpers for backoff and for synchronising goroutines.
 package wait
 
 import (
