@@ -10,20 +10,16 @@ import (
 // State returns a group's state, generation and member count. An unknown group
 // is [Empty].
 func (m *Machine) State(name string) (s State, generation int32, members int) {
-	if g := m.groups[name]; g != nil {
-		return g.state, g.generation, len(g.members)
-	}
-	return Empty, 0, 0
+	g := m.lookup(name)
+	return g.state, g.generation, len(g.members)
 }
 
 // Members returns the instance id of each member of a group, by member id. It
 // is "" for a dynamic member.
 func (m *Machine) Members(name string) map[string]string {
 	instances := map[string]string{}
-	if g := m.groups[name]; g != nil {
-		for _, x := range g.members {
-			instances[x.id] = x.instance
-		}
+	for _, x := range m.lookup(name).members {
+		instances[x.id] = x.instance
 	}
 	return instances
 }
@@ -31,30 +27,21 @@ func (m *Machine) Members(name string) map[string]string {
 // Metadata returns a group's assignor, and what a member offered for it. Both
 // are empty unless the group is stable.
 func (m *Machine) Metadata(name, id string) (protocol string, metadata []byte) {
-	g := m.groups[name]
-	if g == nil || g.state != Stable {
+	g := m.lookup(name)
+	if g.state != Stable {
 		return "", nil
 	}
-
-	for _, x := range g.members {
-		if x.id == id {
-			metadata = x.metadata(g.protocol)
-		}
+	if x := g.member(id); x != nil {
+		metadata = x.metadata(g.protocol)
 	}
 	return g.protocol, metadata
 }
 
 // Assignment returns a member's assignment, or nil unless its group is stable.
 func (m *Machine) Assignment(name, id string) []byte {
-	g := m.groups[name]
-	if g == nil || g.state != Stable {
-		return nil
-	}
-
-	for _, x := range g.members {
-		if x.id == id {
-			return x.assignment
-		}
+	g := m.lookup(name)
+	if x := g.member(id); x != nil && g.state == Stable {
+		return x.assignment
 	}
 	return nil
 }
@@ -103,9 +90,4 @@ func (m *Machine) Describe() string {
 }
 
 // Protocol returns the assignor that a group uses, "" for none.
-func (m *Machine) Protocol(name string) string {
-	if g := m.groups[name]; g != nil {
-		return g.protocol
-	}
-	return ""
-}
+func (m *Machine) Protocol(name string) string { return m.lookup(name).protocol }

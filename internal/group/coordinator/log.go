@@ -1,6 +1,7 @@
 package coordinator
 
 import (
+	"maps"
 	"slices"
 	"time"
 
@@ -101,15 +102,6 @@ func (m *Machine) replay(records []Record) {
 
 // Committed returns the stored offsets of a group, sorted.
 func (m *Machine) Committed(name string) []wire.Offset {
-	g := m.groups[name]
-	if g == nil {
-		return nil
-	}
-
-	list := make([]wire.Offset, 0, len(g.offsets))
-	for _, o := range g.offsets {
-		list = append(list, o)
-	}
-	slices.SortFunc(list, func(a, b wire.Offset) int { return a.Compare(b.TopicPartition) })
-	return list
+	offsets := maps.Values(m.lookup(name).offsets)
+	return slices.SortedFunc(offsets, func(a, b wire.Offset) int { return a.Compare(b.TopicPartition) })
 }

@@ -13,9 +13,6 @@ import (
 
 // Config holds a coordinator's settings. The zero value is valid.
 type Config struct {
-	// Node is part of each member id, which keeps ids unique across brokers. A
-	// single broker may leave it empty.
-	Node string
 	// SessionMin and SessionMax bound the session timeouts that members may
 	// request. They default to 6 s and 30 min.
 	SessionMin, SessionMax time.Duration
@@ -30,15 +27,6 @@ type Config struct {
 	// KeepsTimeouts makes a member's first session and rebalance timeouts
 	// final, as before Kafka 3.3.2.
 	KeepsTimeouts bool
-}
-
-func (c *Config) setDefaults() {
-	if c.SessionMin == 0 {
-		c.SessionMin = 6 * time.Second
-	}
-	if c.SessionMax == 0 {
-		c.SessionMax = 30 * time.Minute
-	}
 }
 
 // A Phase indicates whether the machine is the active coordinator.
@@ -155,7 +143,8 @@ type Machine struct {
 
 // New returns a machine in phase [Down].
 func New(cfg Config) *Machine {
-	cfg.setDefaults()
+	cfg.SessionMin = cmp.Or(cfg.SessionMin, 6*time.Second)
+	cfg.SessionMax = cmp.Or(cfg.SessionMax, 30*time.Minute)
 	return &Machine{cfg: cfg, groups: map[string]*group{}}
 }
 
@@ -314,5 +303,5 @@ func (m *Machine) sorted() []*group {
 // newID returns a member id. The epoch keeps it unique across failovers.
 func (m *Machine) newID(client string) string {
 	m.ids++
-	return fmt.Sprintf("%s-%s%d.%d", client, m.cfg.Node, m.epoch, m.ids)
+	return fmt.Sprintf("%s-%d.%d", client, m.epoch, m.ids)
 }

@@ -58,11 +58,7 @@ func (m *Machine) tryCompleteJoin(g *group) {
 // completeJoin starts a new generation. It removes dynamic members that have
 // not joined. Static members stay, but must still sync before the deadline.
 func (m *Machine) completeJoin(g *group) {
-	for _, x := range slices.Clone(g.members) {
-		if x.joining == 0 && x.instance == "" {
-			m.remove(g, x)
-		}
-	}
+	m.removeWhere(g, func(x *member) bool { return x.joining == 0 && x.instance == "" })
 
 	g.initial = false
 	if len(g.members) == 0 {
@@ -216,4 +212,15 @@ func (m *Machine) leave(r *wire.Leave, down wire.Code) wire.Code {
 	m.remove(g, x)
 	m.afterRemoval(g)
 	return wire.None
+}
+
+// removeWhere removes the members that match, and reports whether any did.
+func (m *Machine) removeWhere(g *group, matches func(*member) bool) (some bool) {
+	for _, x := range slices.Clone(g.members) {
+		if matches(x) {
+			m.remove(g, x)
+			some = true
+		}
+	}
+	return some
 }

@@ -1,6 +1,10 @@
 package coordinator
 
-import "github.com/assignkit/assignkit/internal/group/wire"
+import (
+	"slices"
+
+	"github.com/assignkit/assignkit/internal/group/wire"
+)
 
 // touch restarts a member's session timeout.
 func (m *Machine) touch(x *member) { x.expires = m.now + x.session }
@@ -29,25 +33,11 @@ func (m *Machine) expire() {
 }
 
 func (m *Machine) expireMembers(g *group) {
-	var gone []*member
-	for _, x := range g.members {
-		if !x.waits() && m.now >= x.expires {
-			gone = append(gone, x)
-		}
-	}
-
 	pending := len(g.pending)
-	for i := 0; i < len(g.pending); i++ {
-		if m.now >= g.pending[i].expires {
-			g.pending = append(g.pending[:i], g.pending[i+1:]...)
-			i--
-		}
-	}
+	g.pending = slices.DeleteFunc(g.pending, func(p pendingMember) bool { return m.now >= p.expires })
 
-	for _, x := range gone {
-		m.remove(g, x)
-	}
-	if len(gone) > 0 {
+	some := m.removeWhere(g, func(x *member) bool { return !x.waits() && m.now >= x.expires })
+	if some {
 		m.afterRemoval(g)
 	} else if len(g.pending) < pending {
 		m.tryCompleteJoin(g)
@@ -56,18 +46,9 @@ func (m *Machine) expireMembers(g *group) {
 
 // expireSyncs removes members that did not sync within the rebalance timeout.
 func (m *Machine) expireSyncs(g *group) {
-	var gone []*member
-	for _, x := range g.members {
-		if !x.synced {
-			gone = append(gone, x)
-		}
-	}
-
 	g.deadline = Never
-	for _, x := range gone {
-		m.remove(g, x)
-	}
-	if len(gone) > 0 {
+	some := m.removeWhere(g, func(x *member) bool { return !x.synced })
+	if some {
 		m.afterRemoval(g)
 	}
 }

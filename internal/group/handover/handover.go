@@ -37,6 +37,7 @@ import (
 	"time"
 
 	"github.com/assignkit/assignkit/internal/group/protocol"
+	"github.com/assignkit/assignkit/internal/partitionlist"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -163,10 +164,8 @@ func (w *withheldPartitions) members() {
 		m := &w.join.Members[i]
 		w.follows[m.ID] = w.join.Follows[i]
 		w.foreign = w.foreign || !w.join.Follows[i]
-		for _, tp := range m.Releasing {
-			for _, p := range tp.Partitions {
-				w.releasing[strategy.TopicPartition{Topic: tp.Topic, Partition: p}] = true
-			}
+		for _, p := range partitionlist.Flatten(m.Releasing) {
+			w.releasing[p] = true
 		}
 	}
 }

@@ -214,27 +214,13 @@ func (m *ConsumerMachine) handleInput(in Input) {
 			m.handleDisconnect(in.Lane)
 		}
 
-	case CallbackDone:
-		m.callbackDone(in)
-	case Commit:
-		m.handleCommitInput(in)
-
-	case Abandon:
-		m.abandon(in.Err)
-	case Leave:
-		m.handleLeaveInput(in)
 	case Reserve:
 		m.reserve(sorted(slices.Clone(in.Partitions)))
-	case EndLinger:
-		m.endLinger()
-	case CutOff:
-		m.cutOff()
-
 	case Tick, UserData, OutdatedUserData, PatternRefreshed, Nudged, Prepared, StopWaiting, Health:
 		// Step checks the timers. The other inputs matter only to the classic
 		// protocol.
 	default:
-		panic(fmt.Sprintf("membership: input %T", in))
+		m.handleCommonInput(in)
 	}
 }
 

@@ -83,10 +83,10 @@ func TestSimulationDetectsFaultyConsumer(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 
-			bad := faultsim.FirstBadConsumer(500, test.fault)
+			bad := faultsim.FirstBad(faultsim.NewConsumerPlan, 500, test.fault)
 
 			if bad == nil {
-				t.Fatal("FirstBadConsumer() = nil, want a run with a violation")
+				t.Fatal("FirstBad() = nil, want a run with a violation")
 			}
 			got := bad.Run(test.fault, false).Faults()[0]
 			if !regexp.MustCompile(test.want).MatchString(got.Error()) {

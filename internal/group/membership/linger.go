@@ -1,6 +1,7 @@
 package membership
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -70,9 +71,7 @@ func (m *ConsumerMachine) reserve(wanted set) {
 		return
 	}
 
-	if m.linger.until == 0 {
-		m.linger.until = m.now + reservePatience
-	}
+	m.linger.until = cmp.Or(m.linger.until, m.now+reservePatience)
 	m.linger.topics = nil
 	for _, t := range wanted.lists() {
 		m.linger.topics = append(m.linger.topics, t.Topic)

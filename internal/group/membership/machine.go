@@ -137,13 +137,9 @@ func (m *Machine) handleInput(in Input) {
 		m.handleReply(in)
 	case Disconnected:
 		m.handleDisconnect(in.Lane)
-	case CallbackDone:
-		m.callbackDone(in)
 	case Computed:
 		m.handleComputed(in)
 
-	case Commit:
-		m.handleCommitInput(in)
 	case Rejoin:
 		m.rejoin(in)
 	case InheritanceRefused:
@@ -151,17 +147,8 @@ func (m *Machine) handleInput(in Input) {
 	case Drain:
 		m.drain()
 
-	case Abandon:
-		m.abandon(in.Err)
-	case Leave:
-		m.handleLeaveInput(in)
 	case Reserve:
 		m.reserve(sorted(slices.Clone(in.Partitions)))
-	case EndLinger:
-		m.endLinger()
-	case CutOff:
-		m.cutOff()
-
 	case StopWaiting:
 		// The wait is for a partner in a rolling deploy; see rollout.go.
 		m.rollout.stopWaiting = true
@@ -175,7 +162,7 @@ func (m *Machine) handleInput(in Input) {
 	case Tick:
 		// Step checks the timers after every input.
 	default:
-		panic(fmt.Sprintf("membership: input %T", in))
+		m.handleCommonInput(in)
 	}
 }
 

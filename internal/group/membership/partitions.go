@@ -12,12 +12,7 @@ type set []strategy.TopicPartition
 // newSet flattens lists by topic, which may be unsorted or repeat partitions,
 // into a set.
 func newSet(list []strategy.TopicPartitions) set {
-	n := 0
-	for i := range list {
-		n += len(list[i].Partitions)
-	}
-
-	s := make(set, 0, n)
+	s := make(set, 0, strategy.Count(list))
 	for _, tp := range list {
 		for _, p := range tp.Partitions {
 			s = append(s, strategy.TopicPartition{Topic: tp.Topic, Partition: p})

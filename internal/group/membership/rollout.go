@@ -78,9 +78,7 @@ func (m *Machine) followRole(s protocol.Succession) {
 	r.Succession = s
 	r.size.Note(m.now, m.cfg.Leave, s.Size)
 	r.started = r.started || len(m.assigned) > 0
-	if r.since == 0 {
-		r.since = max(m.now, 1)
-	}
+	r.since = cmp.Or(r.since, max(m.now, 1))
 
 	// A stopping member's hand-over normally has the first third of the
 	// shutdown. The wait for a successor may use that up, so a member that has

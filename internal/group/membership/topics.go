@@ -98,10 +98,7 @@ func (m *member) gone(p strategy.TopicPartition) bool {
 	return m.deletedTopics[p.Topic] || m.subscribes(p.Topic) && m.vanished.has(p)
 }
 
-func (m *member) subscribes(topic string) bool {
-	_, ok := slices.BinarySearch(m.topics, topic)
-	return ok
-}
+func (m *member) subscribes(topic string) bool { return contains(m.topics, topic) }
 
 // subscribed returns the metadata of the subscribed topics.
 func (m *member) subscribed() []TopicCount {

@@ -2,6 +2,7 @@ package wire
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"strings"
 )
@@ -77,12 +78,7 @@ func describeReply(message any) string {
 	return fmt.Sprintf("%T", message)
 }
 
-func named(id string) string {
-	if id == "" {
-		return "-"
-	}
-	return id
-}
+func named(id string) string { return cmp.Or(id, "-") }
 
 func instance(id string) string {
 	if id == "" {

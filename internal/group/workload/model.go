@@ -63,11 +63,10 @@ func ModelOf(t *strategy.Table) *Model {
 		return nil
 	}
 
-	m := &Model{
+	return &Model{
 		Work: signalOf(t, strategy.SignalLoadWork), Backlog: signalOf(t, strategy.SignalLoadBacklog),
 		Members: membersOf(g.Members),
 	}
-	return m
 }
 
 // membersOf reads the members' load signals, and fills in the unknown ones.

@@ -1,6 +1,7 @@
 package faultsim
 
 import (
+	"cmp"
 	"errors"
 	"slices"
 	"time"
@@ -59,7 +60,7 @@ func (a *application) take(out *membership.Output) {
 		a.answered(answer)
 		if then := a.waiting[answer.ID]; then != nil {
 			delete(a.waiting, answer.ID)
-			w.at(w.now, func() { a.p.whenAwake(then) })
+			a.p.at(w.now, then)
 		}
 	}
 	if out.Callback != nil {
@@ -67,11 +68,7 @@ func (a *application) take(out *membership.Output) {
 	}
 	for _, tp := range out.Start {
 		a.delivered[tp] = true
-		for _, c := range w.checks {
-			if err := c.started(a.p, tp); err != nil {
-				w.fault("%v", err)
-			}
-		}
+		w.check(a.p.callbacks.started(a.p, tp))
 	}
 	a.prepare(out)
 }
@@ -80,30 +77,21 @@ func (a *application) take(out *membership.Output) {
 // callback commits and waits for the result.
 func (a *application) call(c membership.Callback) {
 	w := a.p.w
-	for _, check := range w.checks {
-		if err := check.begun(a.p, &c); err != nil {
-			w.fault("%v", err)
-		}
-	}
+	w.check(a.p.callbacks.begun(a.p, &c))
 	a.running = &c
 	if c.Kind == membership.Assign {
 		for _, tp := range c.Partitions {
 			a.begin(tp)
 		}
 	}
-	takes := max(a.p.spec.Callback, time.Millisecond)
-	if slow, ok := a.p.spec.Slow[c.Kind]; ok {
-		takes = slow
-	}
+	takes := cmp.Or(a.p.spec.Slow[c.Kind], max(a.p.spec.Callback, time.Millisecond))
 	done := func() { a.done(c) }
-	w.at(w.now+takes, func() {
-		a.p.whenAwake(func() {
-			if c.Kind == membership.Revoke {
-				a.commit(c.Partitions, done)
-				return
-			}
-			done()
-		})
+	a.p.at(w.now+takes, func() {
+		if c.Kind == membership.Revoke {
+			a.commit(c.Partitions, done)
+			return
+		}
+		done()
 	})
 }
 
@@ -128,12 +116,7 @@ func (a *application) resume() {
 }
 
 func (a *application) done(c membership.Callback) {
-	w := a.p.w
-	for _, check := range w.checks {
-		if err := check.ended(a.p, &c); err != nil {
-			w.fault("%v", err)
-		}
-	}
+	a.p.callbacks.ended(&c)
 	a.running = nil
 	in := membership.CallbackDone{ID: c.ID}
 	if c.Kind == membership.Assign && a.p.spec.FailAssign {
@@ -168,5 +151,5 @@ func (a *application) work() {
 	if w.group != nil && w.rng.IntN(4) == 0 {
 		a.commitForeign()
 	}
-	w.at(w.now+300*time.Millisecond+w.delay(), func() { a.p.whenAwake(a.work) })
+	a.p.at(w.now+300*time.Millisecond+w.delay(), a.work)
 }

@@ -57,9 +57,8 @@ func (b *broker) step(in coordinator.Input) {
 		b.failWrite(&out)
 	}
 
-	world.log = append(world.log, out.Append...)
-	for range out.Append {
-		world.sources = append(world.sources, world.source)
+	for _, r := range out.Append {
+		world.append(r)
 	}
 	for _, r := range out.Replies {
 		world.answer(r.ID, r.Body)
@@ -148,9 +147,6 @@ func (w *World) KillCoordinator() {
 		b.restart()
 	})
 }
-
-// KillCoordinatorIn kills the coordinator when the group next enters state s.
-func (w *World) KillCoordinatorIn(s coordinator.State) { w.killIn, w.killNext = s, true }
 
 // MoveCoordinator makes another broker the coordinator, in an orderly way.
 func (w *World) MoveCoordinator() {

@@ -11,15 +11,6 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// announcementChecker checks the leader's announcements of each moving
-// partition's next owner. The announced member must receive the partition,
-// unless the group has changed. A wrong announcement wastes the member's
-// prefetch.
-type announcementChecker struct {
-	noopChecker
-	last announcements
-}
-
 // announcements holds the next owners that the leader announced in one
 // rebalance.
 type announcements struct {
@@ -39,9 +30,11 @@ func (p *Process) received(a *membership.Assigned) {
 	}
 }
 
-// planned checks a new assignment against the next owners that the leader
-// announced in the previous rebalance.
-func (c *announcementChecker) planned(world *World, join *protocol.Join, decision *round.Decision) error {
+// checkAnnouncements checks a new assignment against the next owners that the
+// leader announced in the previous rebalance. The announced member must receive
+// the partition, unless the group has changed. A wrong announcement wastes the
+// member's prefetch.
+func (w *World) checkAnnouncements(join *protocol.Join, decision *round.Decision) error {
 	group := decision.Group
 	assignment := &decision.Assignment
 	now := announcements{generation: group.Generation, group: describeGroup(group),
@@ -54,24 +47,24 @@ func (c *announcementChecker) planned(world *World, join *protocol.Join, decisio
 
 	// An assignor that ignores ownership also starts afresh when a member
 	// begins to stop or stops waiting, which a deploy may hide from group.
-	if world.user != nil {
+	if w.user != nil {
 		for _, m := range join.Members {
 			now.group += fmt.Sprint(m.Draining, decision.Roles[m.ID].Role.Waits())
 		}
 	}
 
-	last := c.last
-	c.last = now
+	last := w.announced
+	w.announced = now
 
 	// An announcement binds only the next generation, and only if the group is
 	// the same and all members took part in the last one.
-	mayChange := join.Reassign && world.user != nil
+	mayChange := join.Reassign && w.user != nil
 	if mayChange || last.group != now.group || now.generation != last.generation+1 ||
 		slices.ContainsFunc(group.Members, func(m strategy.Member) bool { return m.Generation != last.generation }) {
 		return nil
 	}
 
-	for _, process := range world.living() {
+	for _, process := range w.living() {
 		id, _, _ := process.Machine.Identity()
 		// A member expects the announced partitions only while it is in the
 		// generation of the announcement.
@@ -79,14 +72,11 @@ func (c *announcementChecker) planned(world *World, join *protocol.Join, decisio
 			continue
 		}
 
-		for _, tp := range process.told {
-			for _, n := range tp.Partitions {
-				partition := strategy.TopicPartition{Topic: tp.Topic, Partition: n}
-				if last.coming[partition] == id && now.coming[partition] != id &&
-					!partitionlist.Contains(assignment.Members[id], partition) {
-					return fmt.Errorf("%s was told that %s-%d is coming, and is not given it",
-						process.Name, partition.Topic, partition.Partition)
-				}
+		for _, partition := range partitionlist.Flatten(process.told) {
+			if last.coming[partition] == id && now.coming[partition] != id &&
+				!partitionlist.Contains(assignment.Members[id], partition) {
+				return fmt.Errorf("%s was told that %s-%d is coming, and is not given it",
+					process.Name, partition.Topic, partition.Partition)
 			}
 		}
 	}

@@ -8,15 +8,11 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// callbackChecker checks that callbacks run one at a time and always have
-// partitions. Each Assign of a partition must be paired with one Revoke or
-// Lost. A member must not regain a lost partition in the same generation,
-// because applications use the generation as a fencing token.
+// callbackChecker checks that a process's callbacks run one at a time and
+// always have partitions. Each Assign of a partition must be paired with one
+// Revoke or Lost. A member must not regain a lost partition in the same
+// generation, because applications use the generation as a fencing token.
 type callbackChecker struct {
-	procs map[*Process]*paired
-}
-
-type paired struct {
 	running bool
 	// state is Assign for an owned partition, and Revoke or Lost while that
 	// callback runs. Other partitions are absent.
@@ -31,23 +27,11 @@ type ownership struct {
 	generation int32
 }
 
-func (c *callbackChecker) of(p *Process) *paired {
-	if c.procs == nil {
-		c.procs = map[*Process]*paired{}
-	}
-	if c.procs[p] == nil {
-		c.procs[p] = &paired{state: map[strategy.TopicPartition]membership.Kind{},
-			lost: map[strategy.TopicPartition]ownership{}}
-	}
-	return c.procs[p]
-}
-
 func (c *callbackChecker) begun(process *Process, call *membership.Callback) error {
-	seen := c.of(process)
-	if seen.running {
+	if c.running {
 		return fmt.Errorf("%s: %v while another callback runs", process.Name, call.Kind)
 	}
-	seen.running = true
+	c.running = true
 
 	if call.Kind == membership.Lost && process.w.opts.Strict {
 		return fmt.Errorf("%s: lost %s, though nothing went wrong",
@@ -70,19 +54,19 @@ func (c *callbackChecker) begun(process *Process, call *membership.Callback) err
 	member, _, _ := process.Machine.Identity()
 	owner := ownership{member, call.Generation}
 	for _, tp := range call.Partitions {
-		if call.Kind == membership.Assign && seen.lost[tp] == owner {
+		if call.Kind == membership.Assign && c.lost[tp] == owner {
 			return fmt.Errorf("%s: has %s-%d again in generation %d, in which it has lost it",
 				process.Name, tp.Topic, tp.Partition, call.Generation)
 		}
 		// A recreated partition counts as a new one, so it may return in the
 		// same generation.
 		if call.Kind == membership.Lost && !slices.Contains(call.Gone, tp) {
-			seen.lost[tp] = owner
+			c.lost[tp] = owner
 		}
 
 		// Assign needs a partition that the process does not have. Revoke and
 		// Lost need one that it has.
-		previous := seen.state[tp]
+		previous := c.state[tp]
 		if call.Kind == membership.Assign && previous != 0 ||
 			call.Kind != membership.Assign && previous != membership.Assign {
 			return fmt.Errorf("%s: %v of %s-%d after %v", process.Name, call.Kind, tp.Topic, tp.Partition, previous)
@@ -91,37 +75,33 @@ func (c *callbackChecker) begun(process *Process, call *membership.Callback) err
 			return fmt.Errorf("%s: %v of %s-%d, which is still delivered",
 				process.Name, call.Kind, tp.Topic, tp.Partition)
 		}
-		seen.state[tp] = call.Kind
+		c.state[tp] = call.Kind
 	}
 	return nil
 }
 
-func (c *callbackChecker) ended(p *Process, call *membership.Callback) error {
-	s := c.of(p)
-	s.running = false
+func (c *callbackChecker) ended(call *membership.Callback) {
+	c.running = false
 	for _, tp := range call.Partitions {
 		if call.Kind != membership.Assign {
-			delete(s.state, tp)
+			delete(c.state, tp)
 		}
 	}
-	return nil
 }
 
 func (c *callbackChecker) started(p *Process, tp strategy.TopicPartition) error {
-	s := c.of(p)
-	if s.state[tp] != membership.Assign {
-		return fmt.Errorf("%s: %s-%d is delivered after %v", p.Name, tp.Topic, tp.Partition, s.state[tp])
+	if c.state[tp] != membership.Assign {
+		return fmt.Errorf("%s: %s-%d is delivered after %v", p.Name, tp.Topic, tp.Partition, c.state[tp])
 	}
 	return nil
 }
 
-func (c *callbackChecker) after(*World) error {
-	for p, s := range c.procs {
-		if p.ended != nil && (s.running || len(s.state) > 0) {
-			return fmt.Errorf("%s ended, and %d partitions had neither Revoke nor Lost", p.Name, len(s.state))
-		}
-		if !p.alive {
-			delete(c.procs, p)
+// checkPairs reports a process that has ended without the last callback of a
+// partition.
+func (w *World) checkPairs() error {
+	for _, p := range w.procs {
+		if c := &p.callbacks; p.ended != nil && (c.running || len(c.state) > 0) {
+			return fmt.Errorf("%s ended, and %d partitions had neither Revoke nor Lost", p.Name, len(c.state))
 		}
 	}
 	return nil

@@ -60,7 +60,7 @@ func (w *World) checkCommitter(id string, tp strategy.TopicPartition) {
 func (a *application) commitForeign() {
 	w := a.p.w
 	if all := w.partitions(); len(all) > 0 {
-		if tp := all[w.rng.IntN(len(all))]; w.callbacks.of(a.p).state[tp] == 0 {
+		if tp := all[w.rng.IntN(len(all))]; a.p.callbacks.state[tp] == 0 {
 			a.p.step(membership.Commit{ID: foreignCommit, Offsets: []wire.Offset{{TopicPartition: tp}}})
 		}
 	}

@@ -12,7 +12,6 @@ import (
 // connection or for a deleted topic. [World.Unsettled] requires the member to
 // restore the right offset after such a commit.
 type offsetChecker struct {
-	noopChecker
 	read int // the number of log records checked so far
 	last map[strategy.TopicPartition]stored
 
@@ -23,10 +22,6 @@ type offsetChecker struct {
 type stored struct {
 	offset int64
 	source source
-}
-
-func newOffsetChecker() *offsetChecker {
-	return &offsetChecker{last: map[strategy.TopicPartition]stored{}, overwritten: map[strategy.TopicPartition]bool{}}
 }
 
 func (c *offsetChecker) after(w *World) error {

@@ -8,19 +8,11 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// ownerChecker reports two members that process the same partition and can both
+// checkOwners reports two members that process the same partition and can both
 // commit its offset. In strict mode, it reports them even if they cannot both
 // commit.
-type ownerChecker struct {
-	noopChecker
-	owner map[strategy.TopicPartition]*Process
-}
-
-func (c *ownerChecker) after(w *World) error {
-	if c.owner == nil {
-		c.owner = map[strategy.TopicPartition]*Process{}
-	}
-	clear(c.owner)
+func (w *World) checkOwners() error {
+	clear(w.owners)
 	for _, p := range w.procs {
 		if !w.isActive(p) {
 			continue
@@ -29,11 +21,11 @@ func (c *ownerChecker) after(w *World) error {
 			if w.group != nil && w.excused(p, tp) {
 				continue
 			}
-			if other := c.owner[tp]; other != nil {
+			if other := w.owners[tp]; other != nil {
 				return fmt.Errorf("%s and %s both work on %s-%d:\n  %s\n  %s",
 					other.Name, p.Name, tp.Topic, tp.Partition, other.Machine.Describe(), p.Machine.Describe())
 			}
-			c.owner[tp] = p
+			w.owners[tp] = p
 		}
 	}
 	return nil

@@ -12,12 +12,10 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// policyChecker checks the partitions that members process against a
+// checkPolicy checks the partitions that members process against a
 // [userAssignor], at every instant. Outside strict mode it skips the members
 // that cannot commit.
-type policyChecker struct{ noopChecker }
-
-func (policyChecker) after(w *World) error {
+func (w *World) checkPolicy() error {
 	u := w.user
 	if u == nil {
 		return nil
@@ -64,7 +62,7 @@ func (w *World) checkRound(join *protocol.Join, u *userAssignor, d *round.Decisi
 			w.user, w.decided = u, d
 		}
 	}
-	err := w.announcements.planned(w, join, d)
+	err := w.checkAnnouncements(join, d)
 	if err != nil && !w.opts.Lies {
 		w.fault("%v", err)
 	}

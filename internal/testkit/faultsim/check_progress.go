@@ -114,13 +114,7 @@ func (p *Process) claims() []strategy.TopicPartitions {
 
 // living returns the running processes.
 func (w *World) living() []*Process {
-	var out []*Process
-	for _, p := range w.procs {
-		if p.alive {
-			out = append(out, p)
-		}
-	}
-	return out
+	return slices.DeleteFunc(slices.Clone(w.procs), func(p *Process) bool { return !p.alive })
 }
 
 // Settle advances time until the group has stayed settled for about a second.

@@ -7,12 +7,10 @@ import (
 	"github.com/assignkit/assignkit/internal/group/membership"
 )
 
-// zombieChecker reports a disconnected process that keeps processing after its
+// checkZombies reports a disconnected process that keeps processing after its
 // session has expired. It allows the process more time during a rebalance,
 // because JoinGroup has a longer timeout.
-type zombieChecker struct{ noopChecker }
-
-func (zombieChecker) after(w *World) error {
+func (w *World) checkZombies() error {
 	for _, p := range w.procs {
 		if !p.alive || w.now < p.paused+50*time.Millisecond || w.now >= p.cutTo || p.cutTo == 0 || len(p.Machine.Owned()) == 0 {
 			continue

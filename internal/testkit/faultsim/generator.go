@@ -76,8 +76,7 @@ func (d *generator) spec() Spec {
 			most = 1500
 		}
 		kind := membership.Kind(1 + d.below(3))
-		duration := time.Duration(d.below(most)) * time.Millisecond
-		spec.Slow = map[membership.Kind]time.Duration{kind: duration}
+		spec.Slow[kind] = time.Duration(d.below(most)) * time.Millisecond
 	}
 
 	if d.below(4) == 0 {
@@ -299,10 +298,7 @@ func (d *generator) lateHeartbeat() []string {
 
 // consumerSpec adapts a generated process to the consumer protocol.
 func (d *generator) consumerSpec(fields []string, rotating bool) Spec {
-	s, err := parseSpec(fields)
-	if err != nil {
-		panic(err)
-	}
+	s := generatedSpec(fields)
 	s.Offers = nil
 	s.Capacity = 0
 	s.Plan = 0

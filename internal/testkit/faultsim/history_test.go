@@ -3,8 +3,11 @@ package faultsim
 import (
 	"cmp"
 	"flag"
+	"fmt"
+	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/assignkit/assignkit/internal/testkit/tune"
 	"github.com/assignkit/assignkit/strategy"
@@ -23,7 +26,7 @@ func TestHistories(t *testing.T) {
 		return
 	}
 	const falseHandBack = 12247 // a rare seed, in which a revision rests because of a false hint
-	if bad := FirstBad(histories(), Faulty{}, falseHandBack); bad != nil {
+	if bad := FirstBad(NewPlan, histories(), Faulty{}, falseHandBack); bad != nil {
 		report(t, bad.Shrink(Faulty{}), Faulty{})
 	}
 }
@@ -35,7 +38,7 @@ func TestConsumerHistories(t *testing.T) {
 		report(t, NewConsumerPlan(*seed), Faulty{})
 		return
 	}
-	if bad := FirstBadConsumer(histories()/4, Faulty{}); bad != nil {
+	if bad := FirstBad(NewConsumerPlan, histories()/4, Faulty{}); bad != nil {
 		report(t, bad.Shrink(Faulty{}), Faulty{})
 	}
 }
@@ -51,7 +54,7 @@ func TestAssignorHistories(t *testing.T) {
 					report(t, newPlan(*seed), Faulty{})
 					return
 				}
-				if bad := firstBad(newPlan, histories()/2, Faulty{}, nil); bad != nil {
+				if bad := FirstBad(newPlan, histories()/2, Faulty{}); bad != nil {
 					report(t, bad.Shrink(Faulty{}), Faulty{})
 				}
 			})
@@ -71,3 +74,87 @@ func report(t *testing.T, p *Plan, faulty Faulty) {
 
 // histories is at most 2000 by default, as ".ci/run search" plays more.
 func histories() int { return cmp.Or(*count, min(2000, tune.Cases(8000))) }
+
+// NewAssignorPlan is like [NewPlan], but all members offer one of the assignors
+// that users write. Half of the simulations have no faults. Both protocols get
+// the same commands, so that the eager group is a control for the cooperative
+// one. Run the plan in a synctest bubble, because assignors hang.
+func NewAssignorPlan(seed uint64, protocol strategy.Protocol) *Plan {
+	p, d := newPlan(seed, seed%2 == 0), newGenerator(^seed, seed%2 == 0)
+	p.Lies = false
+	d.offers = [][]string{nil}
+	d.two = true
+	d.names = 100
+	user := userAssignors[d.below(len(userAssignors))]
+	name := user.name
+	if protocol == strategy.ProtocolCooperative {
+		name = "cooperative-" + name
+	}
+	if d.below(2) == 0 { // a deploy that adds a topic
+		p.Troubles = append(p.Troubles, "run 3s", fmt.Sprintf("topic w %d", 1+d.below(7)), "member "+d.spec().String())
+	}
+	for _, lines := range [][]string{p.Setup, p.Troubles} {
+		for i, line := range lines {
+			switch f := strings.Fields(line); f[0] {
+			case "member":
+				s := offering(f[1:], name)
+				if p.Strict && user.within != nil && user.fail != nil {
+					s.Revision = "" // after the wait for a successor, a round that hangs leaves no time to commit
+				}
+				lines[i] = "member " + s.String()
+			case "deploy":
+				lines[i] = "deploy " + f[1]
+			}
+		}
+	}
+	return p
+}
+
+// offering adapts a generated process to an assignor that may be eager.
+func offering(fields []string, assignor string) Spec {
+	s := generatedSpec(fields)
+	s.Offers = []string{assignor}
+	for kind := range s.Slow {
+		s.Slow[kind] %= 1500 * time.Millisecond
+	}
+	return s
+}
+
+// Script returns a script that reproduces the simulation.
+func (p *Plan) Script() string {
+	first := fmt.Sprintf("seed %d", p.Seed)
+	if p.Strict {
+		first += " strict"
+	}
+	if p.Lies {
+		first += " lies"
+	}
+	if p.Consumer != "" {
+		first += " " + p.Consumer
+	}
+	return strings.Join(slices.Concat([]string{first}, p.Setup, p.Troubles, []string{"heal", "settle"}), "\n") + "\n"
+}
+
+// Shrink minimizes a failing plan by removing the commands that the failure
+// does not need.
+func (p *Plan) Shrink(faulty Faulty) *Plan {
+	shrunk := *p
+
+	// dropLine removes the first line of a list without which the plan still fails.
+	dropLine := func(lines *[]string) bool {
+		all := *lines
+		for i := range all {
+			*lines = slices.Delete(slices.Clone(all), i, i+1)
+			if len(shrunk.Run(faulty, false).Faults()) > 0 {
+				return true
+			}
+		}
+		*lines = all
+		return false
+	}
+
+	for again := true; again; {
+		again = dropLine(&shrunk.Troubles) || dropLine(&shrunk.Setup)
+	}
+	return &shrunk
+}

@@ -66,7 +66,7 @@ func (p *Process) refreshBeforeJoin() {
 func (p *Process) refreshPeriodically() {
 	p.refreshMetadata()
 	interval := cmp.Or(p.spec.TopicInterval, 500*time.Millisecond)
-	p.w.at(p.w.now+interval+p.w.delay(), func() { p.whenAwake(p.refreshPeriodically) })
+	p.at(p.w.now+interval+p.w.delay(), p.refreshPeriodically)
 }
 
 // reads returns the subscription that the group has for the process.

@@ -44,7 +44,7 @@ func (p *Process) lead(c *membership.Compute) {
 		p.step(in)
 		return
 	}
-	p.w.at(p.w.now+took, func() { p.whenAwake(func() { p.step(in) }) })
+	p.at(p.w.now+took, func() { p.step(in) })
 }
 
 // plan runs the leader's round on the process's topic metadata.
@@ -119,19 +119,17 @@ func (p *Process) retryAssignor(generation int32) {
 	if d := retry.Decision; d == nil || d.Group.Generation != generation || len(d.Failures) == 0 {
 		return
 	}
-	p.w.at(p.w.now+retryInterval, func() {
-		p.whenAwake(func() {
-			if p.Machine.State() != membership.Stable || p.Machine.Generation() != generation {
-				return
-			}
-			differs, err := retry.Attempt(p.w.assignorContext())
-			if differs {
-				p.step(membership.Rejoin{Reason: "the assignor works again"})
-			}
-			if err != nil {
-				p.retryAssignor(generation)
-			}
-		})
+	p.at(p.w.now+retryInterval, func() {
+		if p.Machine.State() != membership.Stable || p.Machine.Generation() != generation {
+			return
+		}
+		differs, err := retry.Attempt(p.w.assignorContext())
+		if differs {
+			p.step(membership.Rejoin{Reason: "the assignor works again"})
+		}
+		if err != nil {
+			p.retryAssignor(generation)
+		}
 	})
 }
 

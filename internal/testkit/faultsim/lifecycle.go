@@ -1,6 +1,7 @@
 package faultsim
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -21,9 +22,7 @@ func (w *World) some(n int) *Process {
 func (p *Process) Leave(alwaysLeave, promptly bool) {
 	p.w.note("%s is to leave", p.Name)
 	p.whenAwake(func() {
-		if p.leftAt == 0 {
-			p.leftAt = p.w.now
-		}
+		p.leftAt = cmp.Or(p.leftAt, p.w.now)
 		p.step(membership.Leave{Reason: "asked", AlwaysLeave: alwaysLeave, Prompt: promptly})
 	})
 }
@@ -31,13 +30,14 @@ func (p *Process) Leave(alwaysLeave, promptly bool) {
 // relaunch restarts a process unless it is running. Two processes with one
 // instance id would be an operator's mistake.
 func (w *World) relaunch(s Spec) {
-	for _, p := range w.living() {
-		if p.Name == s.Name {
-			return
-		}
+	if slices.ContainsFunc(w.living(), func(p *Process) bool { return p.Name == s.Name }) {
+		return
 	}
-	s.Drain = s.Drain && w.drains(s.Name)
-	if former := w.lastOf(s.Name); former != nil && former.unheard() {
+	former := w.lastOf(s.Name)
+	// A process that was killed while draining goes on with that, because as a
+	// static member it inherits the empty assignment.
+	s.Drain = s.Drain && former != nil && former.draining && former.ended == nil
+	if former != nil && former.unheard() {
 		s.Topics = former.topics // Keep the previous subscription, because the group might not detect a change.
 	}
 	w.Launch(s)
@@ -54,22 +54,12 @@ func (p *Process) unheard() bool {
 // exited.
 func (w *World) deployed(s Spec) {
 	w.at(w.now+time.Second, func() {
-		for _, p := range w.living() {
-			if p.Name == s.Name && p.leftAt > 0 {
-				w.deployed(s)
-				return
-			}
+		if slices.ContainsFunc(w.living(), func(p *Process) bool { return p.Name == s.Name && p.leftAt > 0 }) {
+			w.deployed(s)
+			return
 		}
 		w.relaunch(s)
 	})
-}
-
-// drains reports whether the last process with the given name was killed while
-// giving up its partitions. If that process restarts as a static member, it
-// inherits the empty assignment.
-func (w *World) drains(name string) bool {
-	p := w.lastOf(name)
-	return p != nil && p.draining && p.ended == nil
 }
 
 // lastOf returns the most recently started process with the given name, or nil.

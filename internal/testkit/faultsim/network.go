@@ -109,18 +109,15 @@ func (w *World) arrive(m message) {
 			return
 		}
 	}
-	for i, h := range w.holding {
-		if h.fits(c.p, r.Body) && !c.broken {
-			w.holding = slices.Delete(w.holding, i, i+1)
-			w.held = append(w.held, func() { w.handle(m) })
-			return
-		}
+	fits := func(rule rule) bool { return rule.fits(c.p, r.Body) && !c.broken }
+	if i := slices.IndexFunc(w.holding, fits); i >= 0 {
+		w.holding = slices.Delete(w.holding, i, i+1)
+		w.held = append(w.held, func() { w.handle(m) })
+		return
 	}
-	for _, b := range w.blocked {
-		if b.fits(c.p, r.Body) && !c.broken {
-			w.at(w.now+10*time.Millisecond, func() { w.arrive(m) })
-			return
-		}
+	if slices.ContainsFunc(w.blocked, fits) {
+		w.at(w.now+10*time.Millisecond, func() { w.arrive(m) })
+		return
 	}
 	w.handle(m)
 }
@@ -158,7 +155,7 @@ func (w *World) answer(id uint64, body wire.Reply) {
 func (w *World) deliver(c *conn, id uint64, body wire.Reply) {
 	for i, l := range w.losing {
 		if l.fits(c.p, body) {
-			w.losing = append(w.losing[:i:i], w.losing[i+1:]...)
+			w.losing = slices.Delete(w.losing, i, i+1)
 			w.note("%s: the answer to its %s is lost", c.p.Name, l.name)
 			c.breakOff(w.delay())
 			return
@@ -187,13 +184,11 @@ func (c *conn) breakOff(after time.Duration) {
 		return
 	}
 	c.broken = true
-	c.w.at(c.w.now+after, func() {
-		c.p.whenAwake(func() {
-			if c.p.lanes[c.lane] == c {
-				c.p.lanes[c.lane] = nil
-				c.p.step(membership.Disconnected{Lane: c.lane})
-			}
-		})
+	c.p.at(c.w.now+after, func() {
+		if c.p.lanes[c.lane] == c {
+			c.p.lanes[c.lane] = nil
+			c.p.step(membership.Disconnected{Lane: c.lane})
+		}
 	})
 }
 
@@ -205,17 +200,6 @@ func (w *World) Break(p *Process, lane membership.Lane) {
 	}
 }
 
-// Block delays a member's requests of the named type until [World.Unblock].
-func (w *World) Block(member, name string) {
-	w.blocked = append(w.blocked, rule{member: member, name: name})
-}
-
-// Hold delays a member's next request of the named type until [World.Unblock].
-// The broker then handles the request even if its connection has broken.
-func (w *World) Hold(member, name string) {
-	w.holding = append(w.holding, rule{member: member, name: name})
-}
-
 // Unblock releases all blocked and held requests.
 func (w *World) Unblock() {
 	w.blocked, w.holding = nil, nil
@@ -223,12 +207,6 @@ func (w *World) Unblock() {
 		w.at(w.now, handle)
 	}
 	w.held = nil
-}
-
-// LoseReply drops the next response to a kind of request, and breaks its
-// connection.
-func (w *World) LoseReply(member, name string) {
-	w.losing = append(w.losing, rule{member: member, name: name})
 }
 
 // garble corrupts the metadata of a JoinGroup request.
@@ -247,12 +225,7 @@ func (w *World) garble(j wire.Join) wire.Join {
 // someStatic reports whether any process was ever static. A static member may
 // stop without LeaveGroup even if there is no fault.
 func (w *World) someStatic() bool {
-	for _, p := range w.procs {
-		if p.Instance != "" {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(w.procs, func(p *Process) bool { return p.Instance != "" })
 }
 
 // noteRefusal logs a response that has an error.

@@ -6,8 +6,6 @@ import (
 	"slices"
 	"strings"
 	"time"
-
-	"github.com/assignkit/assignkit/strategy"
 )
 
 // A Plan lists the [Script] commands of one simulation. It stays runnable if
@@ -98,54 +96,6 @@ func NewConsumerPlan(seed uint64) *Plan {
 	return p
 }
 
-// NewAssignorPlan is like [NewPlan], but all members offer one of the assignors
-// that users write. Half of the simulations have no faults. Both protocols get
-// the same commands, so that the eager group is a control for the cooperative
-// one. Run the plan in a synctest bubble, because assignors hang.
-func NewAssignorPlan(seed uint64, protocol strategy.Protocol) *Plan {
-	p, d := newPlan(seed, seed%2 == 0), newGenerator(^seed, seed%2 == 0)
-	p.Lies = false
-	d.offers = [][]string{nil}
-	d.two = true
-	d.names = 100
-	user := userAssignors[d.below(len(userAssignors))]
-	name := user.name
-	if protocol == strategy.ProtocolCooperative {
-		name = "cooperative-" + name
-	}
-	if d.below(2) == 0 { // a deploy that adds a topic
-		p.Troubles = append(p.Troubles, "run 3s", fmt.Sprintf("topic w %d", 1+d.below(7)), "member "+d.spec().String())
-	}
-	for _, lines := range [][]string{p.Setup, p.Troubles} {
-		for i, line := range lines {
-			switch f := strings.Fields(line); f[0] {
-			case "member":
-				s := offering(f[1:], name)
-				if p.Strict && user.within != nil && user.fail != nil {
-					s.Revision = "" // after the wait for a successor, a round that hangs leaves no time to commit
-				}
-				lines[i] = "member " + s.String()
-			case "deploy":
-				lines[i] = "deploy " + f[1]
-			}
-		}
-	}
-	return p
-}
-
-// offering adapts a generated process to an assignor that may be eager.
-func offering(fields []string, assignor string) Spec {
-	s, err := parseSpec(fields)
-	if err != nil {
-		panic(err)
-	}
-	s.Offers = []string{assignor}
-	for kind := range s.Slow {
-		s.Slow[kind] %= 1500 * time.Millisecond
-	}
-	return s
-}
-
 func (p *Plan) newWorld(faulty Faulty, verbose bool) *World {
 	return NewWorld(Options{
 		Seed: p.Seed, Jitter: 20 * time.Millisecond, Strict: p.Strict, Lies: p.Lies, Consumer: p.Consumer,
@@ -153,29 +103,14 @@ func (p *Plan) newWorld(faulty Faulty, verbose bool) *World {
 	})
 }
 
-// Script returns a script that reproduces the simulation.
-func (p *Plan) Script() string {
-	first := fmt.Sprintf("seed %d", p.Seed)
-	if p.Strict {
-		first += " strict"
-	}
-	if p.Lies {
-		first += " lies"
-	}
-	if p.Consumer != "" {
-		first += " " + p.Consumer
-	}
-	return strings.Join(slices.Concat([]string{first}, p.Setup, p.Troubles, []string{"heal", "settle"}), "\n") + "\n"
-}
-
 // Run executes the plan. The returned world's Faults method lists any
 // violations.
 func (p *Plan) Run(faulty Faulty, verbose bool) *World {
-	s := &Script{w: p.newWorld(faulty, verbose), faulty: faulty}
+	s := &Script{w: p.newWorld(faulty, verbose)}
 	s.w.Run(0)
 	for _, line := range slices.Concat(p.Setup, p.Troubles, []string{"heal", "settle"}) {
 		f := strings.Fields(line)
-		// Ignore errNoProcess, because [Plan.Shrink] may have removed the
+		// Ignore errNoProcess, because shrinking a plan may have removed the
 		// command that starts the process.
 		if err := s.command(f); err != nil && !errors.Is(err, errNoProcess) {
 			panic(fmt.Sprintf("histories: %q: %v", line, err))
@@ -198,30 +133,4 @@ func (w *World) heal() {
 	if w.opts.Jitter > 0 && w.opts.Seed%2 == 1 {
 		w.opts.Idle = true
 	}
-}
-
-// Shrink minimizes a failing plan by removing the commands that the failure
-// does not need.
-func (p *Plan) Shrink(faulty Faulty) *Plan {
-	fails := func(q *Plan) bool { return len(q.Run(faulty, false).Faults()) > 0 }
-	for again := true; again; {
-		again = false
-		for i := range p.Troubles {
-			q := *p
-			q.Troubles = slices.Delete(slices.Clone(p.Troubles), i, i+1)
-			if fails(&q) {
-				p, again = &q, true
-				break
-			}
-		}
-		for i := range p.Setup {
-			q := *p
-			q.Setup = slices.Delete(slices.Clone(p.Setup), i, i+1)
-			if !again && fails(&q) {
-				p, again = &q, true
-				break
-			}
-		}
-	}
-	return p
 }

@@ -30,13 +30,11 @@ func (a *application) prepare(out *membership.Output) {
 			a.preparing[tp] = done
 
 			// Vary the duration of OnPrepare by partition.
-			world.at(world.now+process.spec.Prepare/membership.Time(1+tp.Partition%3), func() {
-				process.whenAwake(func() {
-					*done = a.preparing[tp] == done
-					if *done {
-						process.step(membership.Prepared{Partition: tp})
-					}
-				})
+			process.at(world.now+process.spec.Prepare/membership.Time(1+tp.Partition%3), func() {
+				*done = a.preparing[tp] == done
+				if *done {
+					process.step(membership.Prepared{Partition: tp})
+				}
 			})
 		}
 	}

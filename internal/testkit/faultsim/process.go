@@ -33,6 +33,7 @@ type Process struct {
 	lanes          [3]*conn
 	wakeAt         time.Duration
 	app            application
+	callbacks      callbackChecker
 	traffic        traffic
 	leads          leadership
 }
@@ -58,7 +59,7 @@ func (w *World) newMachine(cfg membership.Config) (Machine, error) {
 }
 
 // Launch starts a process.
-func (w *World) Launch(s Spec) *Process {
+func (w *World) Launch(s Spec) {
 	cfg := s.config()
 	if f := w.opts.Faulty.Member; f != nil {
 		f(&cfg)
@@ -74,6 +75,8 @@ func (w *World) Launch(s Spec) *Process {
 		Name: s.Name, Instance: s.Instance, Machine: m, w: w, spec: s, alive: true, wakeAt: membership.Never,
 		capacity: cfg.Capacity,
 	}
+	p.callbacks.state = map[strategy.TopicPartition]membership.Kind{}
+	p.callbacks.lost = map[strategy.TopicPartition]ownership{}
 	p.app.init(p)
 	w.procs = append(w.procs, p)
 	w.note("%s starts", p.Name)
@@ -84,18 +87,13 @@ func (w *World) Launch(s Spec) *Process {
 	}
 	p.step(membership.Start{})
 	p.app.work()
-	return p
 }
 
 // Kill crashes a process, without a LeaveGroup.
 func (p *Process) Kill() {
 	p.w.note("%s is killed", p.Name)
 	p.alive = false
-	for _, c := range p.lanes {
-		if c != nil {
-			c.broken = true
-		}
-	}
+	p.breakSilently()
 	p.lanes = [3]*conn{}
 }
 
@@ -113,6 +111,11 @@ func (p *Process) Pause(d time.Duration) {
 func (p *Process) Cut(d time.Duration) {
 	p.w.note("%s is cut off for %v", p.Name, d)
 	p.cutFrom, p.cutTo = p.w.now, p.w.now+d
+	p.breakSilently()
+}
+
+// breakSilently breaks all connections without notifying the process.
+func (p *Process) breakSilently() {
 	for _, c := range p.lanes {
 		if c != nil {
 			c.broken = true
@@ -120,12 +123,15 @@ func (p *Process) Cut(d time.Duration) {
 	}
 }
 
+// at calls do at time t, or when a pause of the process ends after t.
+func (p *Process) at(t time.Duration, do func()) { p.w.at(t, func() { p.whenAwake(do) }) }
+
 // whenAwake calls do now, or when the process's pause ends.
 func (p *Process) whenAwake(do func()) {
 	switch {
 	case !p.alive:
 	case p.w.now < p.paused:
-		p.w.at(p.paused, func() { p.whenAwake(do) })
+		p.at(p.paused, do)
 	default:
 		do()
 	}
@@ -187,13 +193,13 @@ func (p *Process) step(in membership.Input) {
 		if p.plans == 1 {
 			takes += p.spec.Plan
 		}
-		world.at(world.now+takes, func() { p.whenAwake(func() { p.lead(&compute) }) })
+		p.at(world.now+takes, func() { p.lead(&compute) })
 	}
 	if out.RefreshPattern {
-		world.at(world.now+world.delay(), func() { p.whenAwake(p.refreshBeforeJoin) })
+		p.at(world.now+world.delay(), p.refreshBeforeJoin)
 	}
 	if out.Refresh {
-		world.at(world.now+world.delay(), func() { p.whenAwake(p.refreshMetadata) })
+		p.at(world.now+world.delay(), p.refreshMetadata)
 	}
 
 	for _, r := range out.Requests {
@@ -218,12 +224,10 @@ func (p *Process) sleep(until time.Duration) {
 		return
 	}
 	p.wakeAt = until
-	p.w.at(until, func() {
-		p.whenAwake(func() {
-			if p.wakeAt == until {
-				p.wakeAt = membership.Never
-				p.step(membership.Tick{})
-			}
-		})
+	p.at(until, func() {
+		if p.wakeAt == until {
+			p.wakeAt = membership.Never
+			p.step(membership.Tick{})
+		}
 	})
 }

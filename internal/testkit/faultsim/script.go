@@ -50,49 +50,12 @@ import (
 //	heal                         release blocked requests and cancel pending faults
 //	show                         print all state machines
 //	quietly COMMAND              run COMMAND without output, unless it fails
-type Script struct {
-	w      *World
-	faulty Faulty
-}
-
-// NewScript returns a script that runs in a new [World].
-func NewScript(faulty Faulty) *Script {
-	s := &Script{w: NewWorld(Options{Seed: 1, Verbose: true, Idle: true, Faulty: faulty}), faulty: faulty}
-	s.w.Run(0)
-	s.w.Lines()
-	return s
-}
+type Script struct{ w *World }
 
 var (
 	errUsage     = errors.New("no such command, or not so")
 	errNoProcess = errors.New("no process")
 )
-
-// Do executes a command, and returns one line for each resulting event.
-func (s *Script) Do(line string) []string {
-	f := strings.Fields(line)
-	if len(f) > 1 && f[0] == "quietly" {
-		out := s.Do(strings.Join(f[1:], " "))
-		for _, l := range out {
-			if strings.Contains(l, "FAULT") || strings.Contains(l, "error:") {
-				return out
-			}
-		}
-		return nil
-	}
-	err := s.command(f)
-	if len(f) > 0 && f[0] != "run" && f[0] != "settle" {
-		s.w.Run(s.w.now)
-	}
-	out := s.w.Lines()
-	if err != nil {
-		out = append(out, "error: "+err.Error())
-	}
-	return out
-}
-
-// Faults returns the invariant violations found so far.
-func (s *Script) Faults() []error { return s.w.Faults() }
 
 // command runs one line of a script. The cases that name a process come last,
 // because they match any verb.
@@ -117,7 +80,7 @@ func (s *Script) command(words []string) error {
 		if last := words[len(words)-1]; strings.Contains(last, ",") {
 			p.Consumer = last
 		}
-		s.w = p.newWorld(s.faulty, true)
+		s.w = p.newWorld(world.opts.Faulty, true)
 		return err
 	case len(words) == 2 && words[0] == "run":
 		d, err := time.ParseDuration(words[1])
@@ -138,11 +101,11 @@ func (s *Script) command(words []string) error {
 	case len(words) >= 2 && words[1] == "coordinator":
 		return s.onCoordinator(words)
 	case len(words) == 3 && words[0] == "block":
-		world.Block(words[1], words[2])
+		world.blocked = append(world.blocked, rule{member: words[1], name: words[2]})
 	case len(words) == 3 && words[0] == "hold":
-		world.Hold(words[1], words[2])
+		world.holding = append(world.holding, rule{member: words[1], name: words[2]})
 	case len(words) == 3 && words[0] == "lose" && words[1][0] != '#': // the process may not have started yet
-		world.LoseReply(words[1], words[2])
+		world.losing = append(world.losing, rule{member: words[1], name: words[2]})
 	case len(words) >= 2 && words[1][0] == '#':
 		n, err := strconv.Atoi(words[1][1:])
 		if p := world.some(n); p != nil && err == nil {
@@ -151,10 +114,8 @@ func (s *Script) command(words []string) error {
 		return err
 	case len(words) >= 2:
 		// A restarted process has its predecessor's name, so take the newest.
-		for _, p := range slices.Backward(world.procs) {
-			if p.Name == words[1] {
-				return onProcess(p, words[0], words[2:])
-			}
+		if p := world.lastOf(words[1]); p != nil {
+			return onProcess(p, words[0], words[2:])
 		}
 		return fmt.Errorf("%w %q", errNoProcess, words[1])
 	default:
@@ -178,7 +139,7 @@ func (s *Script) onCoordinator(f []string) error {
 			coordinator.Empty, coordinator.Preparing, coordinator.Completing, coordinator.Stable,
 		} {
 			if state.String() == f[3] {
-				s.w.KillCoordinatorIn(state)
+				s.w.killIn, s.w.killNext = state, true
 				return nil
 			}
 		}
@@ -191,6 +152,9 @@ func (s *Script) onCoordinator(f []string) error {
 
 // onProcess runs a command that applies to one process.
 func onProcess(process *Process, verb string, args []string) error {
+	if len(args) != 1 && slices.Contains([]string{"lose", "capacity", "pause", "cut", "break"}, verb) {
+		return errUsage
+	}
 	switch verb {
 	case "leave":
 		promptly := len(args) == 1 && args[0] == "promptly"
@@ -216,18 +180,12 @@ func onProcess(process *Process, verb string, args []string) error {
 		process.Leave(false, false)
 		process.w.deployed(spec)
 	case "lose":
-		if len(args) != 1 {
-			return errUsage
-		}
-		process.w.LoseReply(process.Name, args[0])
+		process.w.losing = append(process.w.losing, rule{member: process.Name, name: args[0]})
 	case "rejoin":
 		process.whenAwake(func() { process.step(membership.Rejoin{Reason: "asked"}) })
 	case "drain":
 		process.Drain()
 	case "capacity":
-		if len(args) != 1 {
-			return errUsage
-		}
 		n, err := parseCapacity(args[0])
 		process.SetCapacity(n)
 		return err
@@ -240,9 +198,6 @@ func onProcess(process *Process, verb string, args []string) error {
 			return fmt.Errorf("%s works on %s", process.Name, got)
 		}
 	case "pause", "cut":
-		if len(args) != 1 {
-			return errUsage
-		}
 		d, err := time.ParseDuration(args[0])
 		if verb == "cut" {
 			process.Cut(d)
@@ -252,7 +207,7 @@ func onProcess(process *Process, verb string, args []string) error {
 		return err
 	case "break":
 		for _, lane := range []membership.Lane{membership.Group, membership.Offsets} {
-			if len(args) == 1 && lane.String() == args[0] {
+			if lane.String() == args[0] {
 				process.w.Break(process, lane)
 				return nil
 			}

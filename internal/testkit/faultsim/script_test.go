@@ -60,3 +60,37 @@ func play(text string, faulty Faulty) (string, []error) {
 	}
 	return strings.Join(out[:len(out)-1], "\n") + "\n", s.Faults()
 }
+
+// NewScript returns a script that runs in a new [World].
+func NewScript(faulty Faulty) *Script {
+	s := &Script{w: NewWorld(Options{Seed: 1, Verbose: true, Idle: true, Faulty: faulty})}
+	s.w.Run(0)
+	s.w.Lines()
+	return s
+}
+
+// Do executes a command, and returns one line for each resulting event.
+func (s *Script) Do(line string) []string {
+	f := strings.Fields(line)
+	if len(f) > 1 && f[0] == "quietly" {
+		out := s.Do(strings.Join(f[1:], " "))
+		for _, l := range out {
+			if strings.Contains(l, "FAULT") || strings.Contains(l, "error:") {
+				return out
+			}
+		}
+		return nil
+	}
+	err := s.command(f)
+	if len(f) > 0 && f[0] != "run" && f[0] != "settle" {
+		s.w.Run(s.w.now)
+	}
+	out := s.w.Lines()
+	if err != nil {
+		out = append(out, "error: "+err.Error())
+	}
+	return out
+}
+
+// Faults returns the invariant violations found so far.
+func (s *Script) Faults() []error { return s.w.Faults() }

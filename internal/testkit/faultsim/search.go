@@ -16,19 +16,10 @@ type Faulty struct {
 	Wrap        func(Machine) Machine // wraps a member's state machine; used only with the consumer protocol
 }
 
-// FirstBad simulates seeds 1 to n on all cores, and stops at the first failure.
-// It returns the failed plan with the lowest seed, or nil. The likely parameter
-// lists seeds to try first, because they are likely to fail.
-func FirstBad(n int, faulty Faulty, likely ...uint64) *Plan {
-	return firstBad(NewPlan, n, faulty, likely)
-}
-
-// FirstBadConsumer is like [FirstBad], but uses the consumer protocol.
-func FirstBadConsumer(n int, faulty Faulty, likely ...uint64) *Plan {
-	return firstBad(NewConsumerPlan, n, faulty, likely)
-}
-
-func firstBad(newPlan func(uint64) *Plan, seeds int, faulty Faulty, likely []uint64) *Plan {
+// FirstBad simulates the plans of seeds 1 to n on all cores, and stops at the
+// first failure. It returns the failed plan with the lowest seed, or nil. The
+// likely parameter lists seeds to try first, because they are likely to fail.
+func FirstBad(newPlan func(seed uint64) *Plan, n int, faulty Faulty, likely ...uint64) *Plan {
 	for _, seed := range likely {
 		if p := newPlan(seed); len(p.Run(faulty, false).Faults()) > 0 {
 			return p
@@ -44,10 +35,7 @@ func firstBad(newPlan func(uint64) *Plan, seeds int, faulty Faulty, likely []uin
 		mu.Lock()
 		defer mu.Unlock()
 		last++
-		if last > uint64(seeds) || bad != nil {
-			return 0, false
-		}
-		return last, true
+		return last, last <= uint64(n) && bad == nil
 	}
 
 	var group sync.WaitGroup

@@ -2,6 +2,7 @@ package faultsim
 
 import (
 	"fmt"
+	"reflect"
 	"slices"
 	"strconv"
 	"strings"
@@ -19,7 +20,6 @@ type Spec struct {
 	Topics         []string      // the subscription; defaults to all topics created before the process starts
 	Pattern        bool          // subscribe only to the Topics that appear in the process's metadata
 	Callback       time.Duration // how long each callback takes; defaults to 1 ms
-	Slow           map[membership.Kind]time.Duration
 	Seed           uint64
 	FailAssign     bool
 	Drain          bool          // the process asks for no partitions from the start
@@ -36,6 +36,8 @@ type Spec struct {
 	First          time.Duration // how long a join waits for a metadata refresh
 	Denied         bool          // the process lacks the ACL to describe the group
 	Throttle       time.Duration // the throttle time in heartbeat and describe responses
+
+	Slow [membership.Lost + 1]time.Duration // replaces Callback for one kind, unless 0
 }
 
 // Timeouts of every member.
@@ -76,118 +78,69 @@ func (s *Spec) config() membership.Config {
 	return cfg
 }
 
+// A setting is a field of a [Spec], with its key in script notation.
+type setting struct {
+	key   string
+	field any // a pointer
+}
+
+// settings lists the fields that scripts can set, in the order of printing.
+func (s *Spec) settings() []setting {
+	return []setting{
+		{"instance", &s.Instance}, {"rack", &s.Rack}, {"revision", &s.Revision},
+		{"offers", &s.Offers}, {"topics", &s.Topics}, {"capacity", &s.Capacity}, {"seed", &s.Seed},
+		{"callback", &s.Callback}, {"plan", &s.Plan}, {"looks", &s.TopicInterval}, {"gather", &s.Gather},
+		{"first", &s.First}, {"prepare", &s.Prepare}, {"throttle", &s.Throttle},
+		{"assign", &s.Slow[membership.Assign]},
+		{"revoke", &s.Slow[membership.Revoke]},
+		{"lost", &s.Slow[membership.Lost]},
+		{"fail", &s.FailAssign}, {"failplan", &s.FailPlan}, {"garbage", &s.Garbage},
+		{"handover", &s.HandOver}, {"pattern", &s.Pattern}, {"denied", &s.Denied},
+	}
+}
+
 // String renders a process in script notation.
 func (s Spec) String() string {
-	var text strings.Builder
-	text.WriteString(s.Name)
-	add := func(key, value string) { fmt.Fprintf(&text, " %s=%s", key, value) }
-
-	if s.Instance != "" {
-		add("instance", s.Instance)
-	}
-	if s.Rack != "" {
-		add("rack", s.Rack)
-	}
-	if s.Revision != "" {
-		add("revision", s.Revision)
-	}
-	if len(s.Offers) > 0 {
-		add("offers", strings.Join(s.Offers, ","))
-	}
-	if len(s.Topics) > 0 {
-		add("topics", strings.Join(s.Topics, ","))
-	}
-	if s.Capacity > 0 {
-		add("capacity", strconv.Itoa(int(s.Capacity)))
-	}
-	if s.Seed > 0 {
-		add("seed", strconv.FormatUint(s.Seed, 10))
-	}
-
-	for _, d := range []struct {
-		key   string
-		value time.Duration
-	}{{"callback", s.Callback}, {"plan", s.Plan}, {"looks", s.TopicInterval}, {"gather", s.Gather}, {"first", s.First},
-		{"prepare", s.Prepare}, {"throttle", s.Throttle}} {
-		if d.value > 0 {
-			add(d.key, d.value.String())
+	words := []string{s.Name}
+	for _, setting := range s.settings() {
+		switch value := reflect.ValueOf(setting.field).Elem(); {
+		case value.IsZero():
+		case value.Kind() == reflect.Bool:
+			words = append(words, setting.key)
+		case value.Kind() == reflect.Slice:
+			words = append(words, setting.key+"="+strings.Join(value.Interface().([]string), ","))
+		default:
+			words = append(words, fmt.Sprintf("%s=%v", setting.key, value.Interface()))
 		}
 	}
-	for _, k := range []membership.Kind{membership.Assign, membership.Revoke, membership.Lost} {
-		if d := s.Slow[k]; d > 0 {
-			add(k.String(), d.String())
-		}
-	}
-
-	for _, f := range []struct {
-		key string
-		on  bool
-	}{{"fail", s.FailAssign}, {"failplan", s.FailPlan}, {"garbage", s.Garbage}, {"handover", s.HandOver},
-		{"pattern", s.Pattern}, {"denied", s.Denied}} {
-		if f.on {
-			text.WriteString(" " + f.key)
-		}
-	}
-	return text.String()
+	return strings.Join(words, " ")
 }
 
 // parseSpec parses the output of [Spec.String].
 func parseSpec(words []string) (Spec, error) {
-	spec := Spec{Name: words[0], Slow: map[membership.Kind]time.Duration{}}
+	spec := Spec{Name: words[0]}
+	settings := spec.settings()
 	for _, arg := range words[1:] {
 		key, value, _ := strings.Cut(arg, "=")
+		i := slices.IndexFunc(settings, func(s setting) bool { return s.key == key })
+		if i < 0 {
+			return spec, fmt.Errorf("no setting %q", key)
+		}
+
 		var err error
-		switch key {
-		case "instance":
-			spec.Instance = value
-		case "rack":
-			spec.Rack = value
-		case "revision":
-			spec.Revision = value
-		case "offers":
-			spec.Offers = strings.Split(value, ",")
-		case "topics":
-			spec.Topics = strings.Split(value, ",")
-		case "capacity":
-			spec.Capacity, err = parseCapacity(value)
-		case "seed":
-			spec.Seed, err = strconv.ParseUint(value, 10, 64)
-
-		case "fail":
-			spec.FailAssign = true
-		case "failplan":
-			spec.FailPlan = true
-		case "garbage":
-			spec.Garbage = true
-		case "handover":
-			spec.HandOver = true
-		case "pattern":
-			spec.Pattern = true
-		case "denied":
-			spec.Denied = true
-
-		case "throttle":
-			spec.Throttle, err = time.ParseDuration(value)
-		case "gather":
-			spec.Gather, err = time.ParseDuration(value)
-		case "first":
-			spec.First, err = time.ParseDuration(value)
-		case "prepare":
-			spec.Prepare, err = time.ParseDuration(value)
-		case "plan":
-			spec.Plan, err = time.ParseDuration(value)
-		case "looks":
-			spec.TopicInterval, err = time.ParseDuration(value)
-		case "callback":
-			spec.Callback, err = time.ParseDuration(value)
-		case "assign":
-			spec.Slow[membership.Assign], err = time.ParseDuration(value)
-		case "revoke":
-			spec.Slow[membership.Revoke], err = time.ParseDuration(value)
-		case "lost":
-			spec.Slow[membership.Lost], err = time.ParseDuration(value)
-		default:
-			err = fmt.Errorf("no setting %q", key)
+		switch field := settings[i].field.(type) {
+		case *bool:
+			*field = true
+		case *string:
+			*field = value
+		case *[]string:
+			*field = strings.Split(value, ",")
+		case *int32:
+			*field, err = parseCapacity(value)
+		case *uint64:
+			*field, err = strconv.ParseUint(value, 10, 64)
+		case *time.Duration:
+			*field, err = time.ParseDuration(value)
 		}
 		if err != nil {
 			return spec, err
@@ -199,4 +152,13 @@ func parseSpec(words []string) (Spec, error) {
 func parseCapacity(text string) (int32, error) {
 	n, err := strconv.ParseInt(text, 10, 32)
 	return int32(n), err
+}
+
+// generatedSpec parses words that the generator has printed, which are valid.
+func generatedSpec(words []string) Spec {
+	s, err := parseSpec(words)
+	if err != nil {
+		panic(err)
+	}
+	return s
 }

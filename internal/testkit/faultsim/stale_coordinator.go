@@ -2,6 +2,7 @@ package faultsim
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/assignkit/assignkit/internal/group/coordinator"
@@ -67,11 +68,7 @@ func notCoordinator(body wire.Reply) wire.Reply {
 	case wire.LeaveReply:
 		return wire.LeaveReply{Code: code}
 	case wire.CommitReply:
-		codes := make([]wire.Code, len(r.Codes))
-		for i := range codes {
-			codes[i] = code
-		}
-		return wire.CommitReply{Codes: codes}
+		return wire.CommitReply{Codes: slices.Repeat([]wire.Code{code}, len(r.Codes))}
 	}
 	panic(fmt.Sprintf("histories: no refusal for %T", body))
 }

@@ -10,14 +10,13 @@ import (
 	"github.com/assignkit/assignkit/internal/group/coordinator"
 	"github.com/assignkit/assignkit/internal/host/round"
 	"github.com/assignkit/assignkit/internal/testkit/consumergroup"
+	"github.com/assignkit/assignkit/strategy"
 )
 
 // Options configures a [World].
 type Options struct {
-	Seed    uint64
-	Delay   time.Duration // the minimum message latency; defaults to 1 ms
-	Jitter  time.Duration // the maximum extra latency
-	Brokers int           // defaults to 3
+	Seed   uint64
+	Jitter time.Duration // the maximum latency of a message beyond minDelay
 	// Strict means that no faults are injected, so two members must never
 	// process the same partition at once.
 	Strict  bool
@@ -54,7 +53,7 @@ type World struct {
 
 	blocked  []rule // matching requests are delayed until Unblock
 	losing   []rule // the next matching response is lost, and its connection breaks
-	holding  []rule // the next matching request is delayed at the broker
+	holding  []rule // the next matching request is handled at Unblock, even if its connection has broken
 	held     []func()
 	killIn   coordinator.State
 	lying    bool
@@ -62,12 +61,12 @@ type World struct {
 
 	restsUntil time.Duration // the end of the last rest that a false hint has caused
 
-	lines         []string // the lines logged since the last call of Lines
-	checks        []checker
-	offsets       *offsetChecker
-	announcements announcementChecker
-	callbacks     callbackChecker
-	faults        []error
+	lines     []string                             // the lines logged since the last call of Lines
+	owners    map[strategy.TopicPartition]*Process // reused by checkOwners
+	leaving   map[*Process]time.Duration           // when each shutdown began
+	offsets   offsetChecker
+	announced announcements
+	faults    []error
 
 	assignorRNG *rand.Rand
 	decided     *round.Decision // by the latest round
@@ -80,14 +79,13 @@ type World struct {
 	misled bool
 }
 
+const (
+	minDelay    = time.Millisecond // the minimum latency of a message
+	brokerCount = 3
+)
+
 // NewWorld returns a world with a coordinator and without clients.
 func NewWorld(opts Options) *World {
-	if opts.Delay == 0 {
-		opts.Delay = time.Millisecond
-	}
-	if opts.Brokers == 0 {
-		opts.Brokers = 3
-	}
 	w := &World{opts: opts, rng: rand.New(rand.NewPCG(opts.Seed, 1)), topics: map[string]topic{},
 		pending: map[uint64]origin{}, leader: -1, lying: opts.Lies}
 	if version, assignor, ok := strings.Cut(opts.Consumer, ","); ok {
@@ -97,12 +95,12 @@ func NewWorld(opts Options) *World {
 			Now: w.Now, Topics: func() []consumergroup.Topic { return w.sorted }, Logf: w.note,
 		})
 	}
-	w.offsets = newOffsetChecker()
+	w.offsets.last = map[strategy.TopicPartition]stored{}
+	w.offsets.overwritten = map[strategy.TopicPartition]bool{}
 	w.assignorRNG = rand.New(rand.NewPCG(opts.Seed, 3))
-	w.checks = []checker{
-		&ownerChecker{}, policyChecker{}, &w.callbacks, w.offsets, &zombieChecker{}, &shutdownChecker{},
-	}
-	for i := range opts.Brokers {
+	w.owners = map[strategy.TopicPartition]*Process{}
+	w.leaving = map[*Process]time.Duration{}
+	for i := range brokerCount {
 		w.brokers = append(w.brokers, newBroker(w, i))
 	}
 	w.elect(0, 0)
@@ -126,11 +124,7 @@ func (w *World) Run(until time.Duration) {
 			w.fault("a loop: %d events in %v", w.steps, w.now)
 			return
 		}
-		for _, c := range w.checks {
-			if err := c.after(w); err != nil {
-				w.fault("%v", err)
-			}
-		}
+		w.checkInvariants()
 	}
 	if len(w.faults) == 0 {
 		w.now = max(w.now, until)
@@ -166,9 +160,9 @@ func (w *World) Lines() []string {
 // delay returns a random message latency.
 func (w *World) delay() time.Duration {
 	if w.opts.Jitter == 0 {
-		return w.opts.Delay
+		return minDelay
 	}
-	return w.opts.Delay + time.Duration(w.rng.Int64N(int64(w.opts.Jitter)))
+	return minDelay + time.Duration(w.rng.Int64N(int64(w.opts.Jitter)))
 }
 
 // coordinator returns the current coordinator's state machine, or nil.

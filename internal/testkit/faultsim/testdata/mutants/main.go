@@ -24,10 +24,10 @@ func main() {
 	}
 	var bad *faultsim.Plan
 	if *consumer {
-		bad = faultsim.FirstBadConsumer(500, faulty)
+		bad = faultsim.FirstBad(faultsim.NewConsumerPlan, 500, faulty)
 	} else {
 		// The listed seeds find the rarest bugs, and are tried first.
-		bad = faultsim.FirstBad(12000, faulty, 162, 175, 363, 1124, 1738, 2950, 9765)
+		bad = faultsim.FirstBad(faultsim.NewPlan, 12000, faulty, 162, 175, 363, 1124, 1738, 2950, 9765)
 	}
 	if bad == nil {
 		log.Fatal("no history finds the bug")
