@@ -1,6 +1,7 @@
 package callbacks
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -106,10 +107,7 @@ type line struct {
 func (l logging) call(ctx context.Context, entry line, f func() error) error {
 	// Look up the default logger on each call, as slog.SetDefault may run after
 	// Log.
-	logger := l.logger
-	if logger == nil {
-		logger = slog.Default()
-	}
+	logger := cmp.Or(l.logger, slog.Default())
 
 	logger.LogAttrs(ctx, slog.LevelDebug, entry.before, entry.attrs...)
 	started := time.Now()

@@ -9,6 +9,7 @@ import (
 
 	"github.com/assignkit/assignkit/internal/guard"
 	"github.com/assignkit/assignkit/internal/task"
+	"github.com/assignkit/assignkit/internal/wait"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -175,13 +176,9 @@ func (t *timeout) run(ctx context.Context, f func(ctx context.Context, late bool
 
 	// Report whether f has not even started, as the fault then lies with an
 	// earlier call.
-	if previous != nil {
-		select {
-		case <-previous:
-		default:
-			return false, fmt.Errorf("%w because the previous callback is still running: %w",
-				ErrTimeout, context.Cause(ctx))
-		}
+	if previous != nil && !wait.Closed(previous) {
+		return false, fmt.Errorf("%w because the previous callback is still running: %w",
+			ErrTimeout, context.Cause(ctx))
 	}
 	return false, fmt.Errorf("%w: %w", ErrTimeout, context.Cause(ctx))
 }

@@ -94,7 +94,6 @@ func qualified(schema, table string) string {
 // statements holds a store's SQL.
 type statements struct {
 	syntax
-	schema, table     string // the names from Config, without quotes
 	offsets, version  string // quoted table names
 	stored, withState string // statements that update the offset, without and with the state
 	erase             string // removes the offset
@@ -108,8 +107,7 @@ const versionSuffix = "_version"
 
 func newStatements(dialect syntax, schema, table string) *statements {
 	queries := &statements{
-		syntax: dialect, schema: schema, table: table,
-		offsets: qualified(schema, table), version: qualified(schema, table+versionSuffix),
+		syntax: dialect, offsets: qualified(schema, table), version: qualified(schema, table+versionSuffix),
 	}
 
 	// Each update names the member's epoch, so it matches no row once another

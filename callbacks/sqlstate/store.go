@@ -1,6 +1,7 @@
 package sqlstate
 
 import (
+	"cmp"
 	"context"
 	"database/sql"
 	"errors"
@@ -12,6 +13,7 @@ import (
 	"time"
 
 	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/internal/wait"
 )
 
 // Config configures a [Store]. Only Dialect is required.
@@ -51,9 +53,7 @@ type Store struct {
 // New validates cfg and returns a Store. It does not connect to the database.
 // The caller remains responsible for closing db.
 func New(db *sql.DB, cfg Config) (*Store, error) {
-	if cfg.Table == "" {
-		cfg.Table = "assignkit_offsets"
-	}
+	cfg.Table = cmp.Or(cfg.Table, "assignkit_offsets")
 
 	var errs []error
 	if db == nil {
@@ -64,9 +64,7 @@ func New(db *sql.DB, cfg Config) (*Store, error) {
 		errs = append(errs, fmt.Errorf("invalid Config.Dialect %q; use %q or %q", cfg.Dialect, PostgreSQL, SQLite))
 	}
 	errs = append(errs, checkName("Table", cfg.Table))
-	if cfg.Schema != "" {
-		errs = append(errs, checkName("Schema", cfg.Schema))
-	}
+	errs = append(errs, checkName("Schema", cfg.Schema))
 	if err := cfg.Start.Check(); err != nil {
 		errs = append(errs, fmt.Errorf("Config.Start: %w", err))
 	}
@@ -114,9 +112,7 @@ func (s *Store) transact(ctx context.Context, f func(tx *sql.Tx) error) error {
 			return err
 		}
 
-		select {
-		case <-time.After(backoff - rand.N(backoff/5)): // jitter avoids a repeated conflict
-		case <-ctx.Done():
+		if !wait.Sleep(ctx, backoff-rand.N(backoff/5)) { // jitter avoids a repeated conflict
 			return errors.Join(err, context.Cause(ctx))
 		}
 	}

@@ -1,6 +1,7 @@
 package fakecluster
 
 import (
+	"cmp"
 	"encoding/binary"
 	"fmt"
 	"slices"
@@ -155,12 +156,8 @@ type broker struct {
 
 // New starts a cluster without topics. The caller closes it.
 func New(t Reporter, o Options) *Cluster {
-	if o.Brokers == 0 {
-		o.Brokers = 3
-	}
-	if o.RecordBytes == 0 {
-		o.RecordBytes = 20
-	}
+	o.Brokers = cmp.Or(o.Brokers, 3)
+	o.RecordBytes = cmp.Or(o.RecordBytes, 20)
 	c := &Cluster{
 		t: t, id: "fakecluster", options: o, state: &state{topics: map[string]*topic{}},
 		changed: make(chan struct{}), connections: map[*connection]bool{},
@@ -224,12 +221,7 @@ func (c *Cluster) newAddr() string {
 func Rack(broker int32) string { return fmt.Sprintf("rack-%d", broker) }
 
 // view returns the broker's copy of the cluster state, which may be stale.
-func (b *broker) view() *state {
-	if b.stale != nil {
-		return b.stale
-	}
-	return b.cluster.state
-}
+func (b *broker) view() *state { return cmp.Or(b.stale, b.cluster.state) }
 
 // partition looks up a partition by topic name and index. It returns nil if
 // there is no such partition.

@@ -10,6 +10,7 @@ import (
 
 	"github.com/assignkit/assignkit/internal/group/wire"
 	"github.com/assignkit/assignkit/internal/group/workload"
+	"github.com/assignkit/assignkit/internal/kafka/nullable"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -150,10 +151,11 @@ func (c *Cluster) offsetCommit(conn *connection, request *kmsg.OffsetCommitReque
 
 		for _, partition := range topic.Partitions {
 			key := strategy.TopicPartition{Topic: topic.Topic, Partition: partition.Partition}
+			metadata := nullable.Text(partition.Metadata)
 			code := wire.UnknownTopicOrPartition // a broker checks its own metadata first
 			if topic.Topic == "" {
 				code = wire.Code(kerr.UnknownTopicID.Code)
-			} else if len(text(partition.Metadata)) > cmp.Or(c.options.MaxMetadata, c.options.Service.maxMetadata()) {
+			} else if len(metadata) > cmp.Or(c.options.MaxMetadata, c.options.Service.maxMetadata()) {
 				code = offsetMetadataTooLarge
 			} else if refusal != wire.None {
 				code = refusal
@@ -162,10 +164,10 @@ func (c *Cluster) offsetCommit(conn *connection, request *kmsg.OffsetCommitReque
 			} else if conn.broker.view().partition(topic.Topic, partition.Partition) != nil {
 				offset := wire.Offset{
 					TopicPartition: key, Offset: partition.Offset, LeaderEpoch: partition.LeaderEpoch,
-					Metadata: text(partition.Metadata), TopicID: topic.TopicID,
+					Metadata: metadata, TopicID: topic.TopicID,
 				}
 				code = c.commit(conn, wire.Commit{
-					Group: request.Group, MemberID: request.MemberID, InstanceID: text(request.InstanceID),
+					Group: request.Group, MemberID: request.MemberID, InstanceID: nullable.Text(request.InstanceID),
 					Generation: request.Generation, Offsets: []wire.Offset{offset},
 				})
 			}
@@ -204,7 +206,7 @@ func (c *Cluster) checkCommitSize(r *kmsg.OffsetCommitRequest) wire.Code {
 	size := batchOverhead
 	for _, t := range r.Topics {
 		for _, p := range t.Partitions {
-			size += recordOverhead + len(r.Group) + len(t.Topic) + len(text(p.Metadata))
+			size += recordOverhead + len(r.Group) + len(t.Topic) + len(nullable.Text(p.Metadata))
 		}
 	}
 	switch {

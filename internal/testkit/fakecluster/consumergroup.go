@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/assignkit/assignkit/internal/group/wire"
+	"github.com/assignkit/assignkit/internal/kafka/nullable"
 	"github.com/assignkit/assignkit/internal/testkit/consumergroup"
 )
 
@@ -58,11 +59,12 @@ func (c *Cluster) consumerHeartbeat(request *kmsg.ConsumerGroupHeartbeatRequest)
 	group.Expire()
 
 	heartbeat := &wire.ConsumerHeartbeat{
-		MemberID: request.MemberID, InstanceID: text(request.InstanceID), Epoch: request.MemberEpoch,
+		MemberID: request.MemberID, InstanceID: nullable.Text(request.InstanceID), Epoch: request.MemberEpoch,
 	}
 	if request.Topics != nil {
 		heartbeat.State = &wire.MemberState{
-			Rack: text(request.RackID), Topics: request.SubscribedTopicNames, Regex: text(request.SubscribedTopicRegex),
+			Rack: nullable.Text(request.RackID), Topics: request.SubscribedTopicNames,
+			Regex:     nullable.Text(request.SubscribedTopicRegex),
 			Rebalance: time.Duration(request.RebalanceTimeoutMillis) * time.Millisecond,
 		}
 		if request.SubscribedTopicRegex == nil { // null means unchanged
@@ -98,13 +100,8 @@ func (c *Cluster) consumerDescribe(r *kmsg.ConsumerGroupDescribeRequest) kmsg.Re
 	for _, m := range reply.Members {
 		member := kmsg.ConsumerGroupDescribeResponseGroupMember{
 			MemberID: m.ID, MemberEpoch: m.Epoch, SubscribedTopics: m.Topics,
+			InstanceID: nullable.Of(m.InstanceID), RackID: nullable.Of(m.Rack),
 			Assignment: assignmentOf(m.Owned), TargetAssignment: assignmentOf(m.Target),
-		}
-		if m.InstanceID != "" {
-			member.InstanceID = &m.InstanceID
-		}
-		if m.Rack != "" {
-			member.RackID = &m.Rack
 		}
 		group.Members = append(group.Members, member)
 	}

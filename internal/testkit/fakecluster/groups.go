@@ -10,6 +10,7 @@ import (
 	"github.com/assignkit/assignkit/internal/group/coordinator"
 	"github.com/assignkit/assignkit/internal/group/protocol"
 	"github.com/assignkit/assignkit/internal/group/wire"
+	"github.com/assignkit/assignkit/internal/kafka/nullable"
 	"github.com/assignkit/assignkit/internal/testkit/consumergroup"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -109,7 +110,7 @@ func (c *Cluster) joinGroup(conn *connection, r *kmsg.JoinGroupRequest) kmsg.Res
 	}
 
 	join := wire.Join{
-		Group: r.Group, MemberID: r.MemberID, InstanceID: text(r.InstanceID), ClientID: conn.client.name,
+		Group: r.Group, MemberID: r.MemberID, InstanceID: nullable.Text(r.InstanceID), ClientID: conn.client.name,
 		Session:   time.Duration(r.SessionTimeoutMillis) * time.Millisecond,
 		Rebalance: time.Duration(r.RebalanceTimeoutMillis) * time.Millisecond,
 	}
@@ -124,9 +125,7 @@ func (c *Cluster) joinGroup(conn *connection, r *kmsg.JoinGroupRequest) kmsg.Res
 	}
 	for _, m := range reply.Members {
 		member := kmsg.JoinGroupResponseMember{MemberID: m.ID, ProtocolMetadata: m.Metadata}
-		if m.InstanceID != "" {
-			member.InstanceID = &m.InstanceID
-		}
+		member.InstanceID = nullable.Of(m.InstanceID)
 		response.Members = append(response.Members, member)
 	}
 	return response
@@ -134,8 +133,8 @@ func (c *Cluster) joinGroup(conn *connection, r *kmsg.JoinGroupRequest) kmsg.Res
 
 func (c *Cluster) syncGroup(conn *connection, r *kmsg.SyncGroupRequest) kmsg.Response {
 	sync := wire.Sync{
-		Group: r.Group, MemberID: r.MemberID, InstanceID: text(r.InstanceID),
-		Generation: r.Generation, Protocol: text(r.Protocol),
+		Group: r.Group, MemberID: r.MemberID, InstanceID: nullable.Text(r.InstanceID),
+		Generation: r.Generation, Protocol: nullable.Text(r.Protocol),
 	}
 	for _, a := range r.GroupAssignment {
 		sync.Assignments = append(sync.Assignments,
@@ -150,7 +149,7 @@ func (c *Cluster) syncGroup(conn *connection, r *kmsg.SyncGroupRequest) kmsg.Res
 
 func (c *Cluster) heartbeat(conn *connection, r *kmsg.HeartbeatRequest) kmsg.Response {
 	reply := c.ask[wire.HeartbeatReply](conn, wire.Heartbeat{
-		Group: r.Group, MemberID: r.MemberID, InstanceID: text(r.InstanceID), Generation: r.Generation,
+		Group: r.Group, MemberID: r.MemberID, InstanceID: nullable.Text(r.InstanceID), Generation: r.Generation,
 	})
 	state, _, _ := c.groups.machine.State(r.Group)
 	if c.options.Service == Redpanda && state == coordinator.Completing && reply.Code == wire.None {
@@ -162,7 +161,7 @@ func (c *Cluster) heartbeat(conn *connection, r *kmsg.HeartbeatRequest) kmsg.Res
 func (c *Cluster) leaveGroup(conn *connection, r *kmsg.LeaveGroupRequest) kmsg.Response {
 	response := kmsg.NewPtrLeaveGroupResponse()
 	for _, m := range r.Members {
-		leave := wire.Leave{Group: r.Group, MemberID: m.MemberID, InstanceID: text(m.InstanceID)}
+		leave := wire.Leave{Group: r.Group, MemberID: m.MemberID, InstanceID: nullable.Text(m.InstanceID)}
 		code := c.ask[wire.LeaveReply](conn, leave).Code
 		response.Members = append(response.Members,
 			kmsg.LeaveGroupResponseMember{MemberID: m.MemberID, InstanceID: m.InstanceID, ErrorCode: int16(code)})
@@ -187,9 +186,7 @@ func (c *Cluster) describeGroups(r *kmsg.DescribeGroupsRequest) kmsg.Response {
 			group.ProtocolType = "consumer"
 			group.Protocol, member.ProtocolMetadata = c.groups.machine.Metadata(name, id)
 			member.MemberAssignment = c.groups.machine.Assignment(name, id)
-			if instances[id] != "" {
-				member.InstanceID = new(instances[id])
-			}
+			member.InstanceID = nullable.Of(instances[id])
 			group.Members = append(group.Members, member)
 		}
 		response.Groups = append(response.Groups, group)

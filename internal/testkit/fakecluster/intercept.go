@@ -5,6 +5,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/assignkit/assignkit/internal/group/wire"
+	"github.com/assignkit/assignkit/internal/testkit/faultnet"
 )
 
 // A Request is a request on its way to a broker.
@@ -51,13 +54,14 @@ func (c *Cluster) refuse(conn *connection, request kmsg.Request) kmsg.Response {
 	case *kmsg.MetadataRequest:
 		return withoutLeaders(conn.broker.metadata(conn.broker.view(), r))
 	case *kmsg.FindCoordinatorRequest:
-		return refuseFindCoordinator(r)
+		code := kerr.CoordinatorNotAvailable.Code
+		return findCoordinator(r, kmsg.FindCoordinatorResponse{ErrorCode: code, NodeID: -1, Port: -1})
 	case *kmsg.FetchRequest:
 		return conn.broker.refuseFetch(r)
 	case *kmsg.ListOffsetsRequest:
-		return refuseListOffsets(r)
+		return listOffsets(r, notLeader)
 	case *kmsg.OffsetForLeaderEpochRequest:
-		return refuseOffsetForLeaderEpoch(r)
+		return offsetForLeaderEpoch(r, notLeader)
 	case *kmsg.ProduceRequest:
 		return produceResponse(r, func([]byte) int16 { return kerr.NotEnoughReplicas.Code })
 	case *kmsg.InitProducerIDRequest:
@@ -93,9 +97,9 @@ func (c *Cluster) refuseGroupRequest(request kmsg.Request, code int16) kmsg.Resp
 	case *kmsg.OffsetFetchRequest:
 		return refuseOffsetFetch(r, code)
 	case *kmsg.OffsetCommitRequest:
-		return refuseOffsetCommit(r, code)
+		return faultnet.RefusedCommit(r, code)
 	case *kmsg.TxnOffsetCommitRequest:
-		return refuseTxnOffsetCommit(r, code)
+		return txnOffsetCommitResponse(r, func(wire.Offset) int16 { return code })
 	}
 	c.t.Errorf("the fake cannot refuse %s; add it to Cluster.refuse", kmsg.NameForKey(request.Key()))
 	return nil
@@ -107,16 +111,6 @@ func withoutLeaders(response *kmsg.MetadataResponse) kmsg.Response {
 			t.Partitions[i].ErrorCode = kerr.LeaderNotAvailable.Code
 			t.Partitions[i].Leader = -1
 		}
-	}
-	return response
-}
-
-func refuseFindCoordinator(r *kmsg.FindCoordinatorRequest) kmsg.Response {
-	code := kerr.CoordinatorNotAvailable.Code
-	response := &kmsg.FindCoordinatorResponse{ErrorCode: code, NodeID: -1, Port: -1}
-	for _, key := range r.CoordinatorKeys {
-		response.Coordinators = append(response.Coordinators,
-			kmsg.FindCoordinatorResponseCoordinator{Key: key, ErrorCode: code, NodeID: -1, Port: -1})
 	}
 	return response
 }
@@ -138,60 +132,6 @@ func (b *broker) refuseFetch(r *kmsg.FetchRequest) kmsg.Response {
 			result.ErrorCode = kerr.NotLeaderForPartition.Code
 			result.HighWatermark = -1
 			results.Partitions = append(results.Partitions, result)
-		}
-		response.Topics = append(response.Topics, results)
-	}
-	return response
-}
-
-func refuseListOffsets(r *kmsg.ListOffsetsRequest) kmsg.Response {
-	response := kmsg.NewPtrListOffsetsResponse()
-	for _, t := range r.Topics {
-		results := kmsg.ListOffsetsResponseTopic{Topic: t.Topic}
-		for _, p := range t.Partitions {
-			result := kmsg.NewListOffsetsResponseTopicPartition()
-			result.Partition, result.ErrorCode = p.Partition, kerr.NotLeaderForPartition.Code
-			results.Partitions = append(results.Partitions, result)
-		}
-		response.Topics = append(response.Topics, results)
-	}
-	return response
-}
-
-func refuseOffsetForLeaderEpoch(r *kmsg.OffsetForLeaderEpochRequest) kmsg.Response {
-	response := kmsg.NewPtrOffsetForLeaderEpochResponse()
-	for _, t := range r.Topics {
-		results := kmsg.OffsetForLeaderEpochResponseTopic{Topic: t.Topic}
-		for _, p := range t.Partitions {
-			result := kmsg.NewOffsetForLeaderEpochResponseTopicPartition()
-			result.Partition, result.ErrorCode = p.Partition, kerr.NotLeaderForPartition.Code
-			results.Partitions = append(results.Partitions, result)
-		}
-		response.Topics = append(response.Topics, results)
-	}
-	return response
-}
-
-func refuseOffsetCommit(r *kmsg.OffsetCommitRequest, code int16) kmsg.Response {
-	response := kmsg.NewPtrOffsetCommitResponse()
-	for _, t := range r.Topics {
-		results := kmsg.OffsetCommitResponseTopic{Topic: t.Topic, TopicID: t.TopicID}
-		for _, p := range t.Partitions {
-			results.Partitions = append(results.Partitions,
-				kmsg.OffsetCommitResponseTopicPartition{Partition: p.Partition, ErrorCode: code})
-		}
-		response.Topics = append(response.Topics, results)
-	}
-	return response
-}
-
-func refuseTxnOffsetCommit(r *kmsg.TxnOffsetCommitRequest, code int16) kmsg.Response {
-	response := kmsg.NewPtrTxnOffsetCommitResponse()
-	for _, t := range r.Topics {
-		results := kmsg.TxnOffsetCommitResponseTopic{Topic: t.Topic}
-		for _, p := range t.Partitions {
-			results.Partitions = append(results.Partitions,
-				kmsg.TxnOffsetCommitResponseTopicPartition{Partition: p.Partition, ErrorCode: code})
 		}
 		response.Topics = append(response.Topics, results)
 	}

@@ -7,6 +7,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/assignkit/assignkit/internal/kafka/nullable"
 )
 
 // port is the port on which every broker listens.
@@ -35,7 +37,7 @@ func (b *broker) metadata(view *state, r *kmsg.MetadataRequest) *kmsg.MetadataRe
 	for _, asked := range r.Topics {
 		name := view.name(asked.TopicID)
 		if asked.TopicID == [16]byte{} {
-			name = text(asked.Topic)
+			name = nullable.Text(asked.Topic)
 		} else if name == "" {
 			unknown := kmsg.NewMetadataResponseTopic()
 			unknown.TopicID, unknown.ErrorCode = asked.TopicID, kerr.UnknownTopicID.Code
@@ -71,20 +73,12 @@ func (p *partition) inSync() []int32 {
 	return p.replicas
 }
 
-func (b *broker) findCoordinator(r *kmsg.FindCoordinatorRequest) kmsg.Response {
-	host := b.view().host(coordinatorID)
-	response := &kmsg.FindCoordinatorResponse{NodeID: coordinatorID, Host: host, Port: port}
+// findCoordinator responds with the same result for every key.
+func findCoordinator(r *kmsg.FindCoordinatorRequest, found kmsg.FindCoordinatorResponse) kmsg.Response {
 	for _, key := range r.CoordinatorKeys {
-		response.Coordinators = append(response.Coordinators,
-			kmsg.FindCoordinatorResponseCoordinator{Key: key, NodeID: coordinatorID, Host: host, Port: port})
+		found.Coordinators = append(found.Coordinators, kmsg.FindCoordinatorResponseCoordinator{
+			Key: key, ErrorCode: found.ErrorCode, NodeID: found.NodeID, Host: found.Host, Port: found.Port,
+		})
 	}
-	return response
-}
-
-// text returns a nullable string's value, with "" for null.
-func text(s *string) string {
-	if s == nil {
-		return ""
-	}
-	return *s
+	return &found
 }

@@ -42,7 +42,6 @@ type Client struct {
 type Traffic struct {
 	Bytes     int
 	Received  int // bytes of responses
-	Fetches   int
 	Throttled int // fetches that exceeded the quota
 	Listed    int // partitions in the Metadata responses
 	Leaves    int // requests to leave the group that the coordinator has handled
@@ -104,6 +103,7 @@ func (cl *Client) Dial(network, addr string) (net.Conn, error) {
 // accept opens a connection to b, which is nil if no broker has the address.
 func (c *Cluster) accept(cl *Client, b *broker, addr string) *connection {
 	conn := &connection{client: cl, broker: b, silent: b == nil || b.silent, closed: make(chan struct{})}
+	conn.keys = map[kmsg.Key]bool{}
 	conn.Conn, conn.server = memconn.Pair(memconn.Addr(cl.name), memconn.Addr(addr))
 	c.connections[conn] = true
 	c.servers.Go(func() { c.serve(conn) })
@@ -134,17 +134,14 @@ func (cl *Client) Traffic() Traffic {
 
 // Silence drops all further traffic on the client's open connections that have
 // carried a request with one of the API keys. Without keys, it affects all open
-// connections. New connections work. It returns the number of connections
-// affected.
-func (cl *Client) Silence(keys ...kmsg.Key) (n int) {
+// connections. New connections work.
+func (cl *Client) Silence(keys ...kmsg.Key) {
 	defer cl.cluster.lock()()
 	for conn := range cl.cluster.connections {
 		if conn.client == cl && (len(keys) == 0 || slices.ContainsFunc(keys, conn.carried)) {
 			conn.silent = true
-			n++
 		}
 	}
-	return n
 }
 
 // FreezeMetadata makes the client's metadata requests reach only brokers that
@@ -193,11 +190,11 @@ type connection struct {
 
 	// Guarded by the cluster's mutex.
 	silent  bool
-	retired bool       // answers Metadata with REBOOTSTRAP_REQUIRED
-	keys    []kmsg.Key // API keys of the requests received so far
+	retired bool              // answers Metadata with REBOOTSTRAP_REQUIRED
+	keys    map[kmsg.Key]bool // API keys of the requests received so far
 }
 
-func (c *connection) carried(key kmsg.Key) bool { return slices.Contains(c.keys, key) }
+func (c *connection) carried(key kmsg.Key) bool { return c.keys[key] }
 
 // close closes the broker's end.
 func (c *connection) close() {
@@ -216,10 +213,8 @@ func (c *connection) sleep(d time.Duration) {
 	if d <= 0 {
 		return
 	}
-	timer := time.NewTimer(d)
-	defer timer.Stop()
 	select {
-	case <-timer.C:
+	case <-time.After(d):
 	case <-c.closed:
 	}
 }

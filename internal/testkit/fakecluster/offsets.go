@@ -33,12 +33,19 @@ func (b *broker) replica(name string, index, epoch int32, leaderOnly bool) (*par
 	return p, 0
 }
 
-func (b *broker) listOffsets(r *kmsg.ListOffsetsRequest) kmsg.Response {
+// A replicaFunc is [broker.replica], or notLeader to refuse a request.
+type replicaFunc func(name string, index, epoch int32, leaderOnly bool) (*partition, int16)
+
+func notLeader(string, int32, int32, bool) (*partition, int16) {
+	return nil, kerr.NotLeaderForPartition.Code
+}
+
+func listOffsets(r *kmsg.ListOffsetsRequest, replica replicaFunc) kmsg.Response {
 	response := kmsg.NewPtrListOffsetsResponse()
 	for _, t := range r.Topics {
 		results := kmsg.ListOffsetsResponseTopic{Topic: t.Topic}
 		for _, asked := range t.Partitions {
-			p, code := b.replica(t.Topic, asked.Partition, asked.CurrentLeaderEpoch, true)
+			p, code := replica(t.Topic, asked.Partition, asked.CurrentLeaderEpoch, true)
 			result := kmsg.NewListOffsetsResponseTopicPartition()
 			result.Partition, result.ErrorCode = asked.Partition, code
 			if code == 0 {
@@ -71,12 +78,12 @@ func (l Log) offsetAt(timestamp int64) (offset int64, epoch int32, found int64) 
 	return -1, -1, -1
 }
 
-func (b *broker) offsetForLeaderEpoch(r *kmsg.OffsetForLeaderEpochRequest) kmsg.Response {
+func offsetForLeaderEpoch(r *kmsg.OffsetForLeaderEpochRequest, replica replicaFunc) kmsg.Response {
 	response := kmsg.NewPtrOffsetForLeaderEpochResponse()
 	for _, t := range r.Topics {
 		results := kmsg.OffsetForLeaderEpochResponseTopic{Topic: t.Topic}
 		for _, asked := range t.Partitions {
-			p, code := b.replica(t.Topic, asked.Partition, asked.CurrentLeaderEpoch, true)
+			p, code := replica(t.Topic, asked.Partition, asked.CurrentLeaderEpoch, true)
 			result := kmsg.NewOffsetForLeaderEpochResponseTopicPartition()
 			result.Partition, result.ErrorCode = asked.Partition, code
 			if code == 0 {

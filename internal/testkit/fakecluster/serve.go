@@ -2,8 +2,6 @@ package fakecluster
 
 import (
 	"cmp"
-	"encoding/binary"
-	"io"
 	"maps"
 	"slices"
 	"time"
@@ -11,6 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kbin"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/assignkit/assignkit/internal/testkit/faultnet"
 )
 
 // maxVersions lists the requests that brokers serve, with their highest
@@ -72,12 +72,8 @@ func (c *Cluster) serve(conn *connection) {
 	}()
 
 	for {
-		var size [4]byte
-		if _, err := io.ReadFull(conn.server, size[:]); err != nil {
-			return
-		}
-		frame := make([]byte, binary.BigEndian.Uint32(size[:]))
-		if _, err := io.ReadFull(conn.server, frame); err != nil {
+		frame, err := faultnet.ReadFrame(conn.server)
+		if err != nil {
 			return
 		}
 
@@ -88,7 +84,7 @@ func (c *Cluster) serve(conn *connection) {
 		reader.NullableString() // the client id
 
 		// A dropped request gets no response, and its connection stays open.
-		if !c.admit(conn, key, len(size)+len(frame)) {
+		if !c.admit(conn, key, 4+len(frame)) {
 			continue
 		}
 		response := c.respond(conn, key, version, &reader)
@@ -108,12 +104,7 @@ func (c *Cluster) admit(conn *connection, key kmsg.Key, size int) bool {
 	defer c.lock()()
 	cl := conn.client
 	cl.traffic.Bytes += size
-	if key == kmsg.Fetch {
-		cl.traffic.Fetches++
-	}
-	if !conn.carried(key) {
-		conn.keys = append(conn.keys, key)
-	}
+	conn.keys[key] = true
 	conn.silent = conn.silent || slices.Contains(c.ignored, key)
 	if now := time.Now(); !now.Equal(cl.instant) {
 		cl.instant, cl.requests = now, 0
@@ -190,11 +181,12 @@ func (c *Cluster) handle(conn *connection, request kmsg.Request) kmsg.Response {
 		}
 		return response
 	case *kmsg.FindCoordinatorRequest:
-		return conn.broker.findCoordinator(r)
+		host := conn.broker.view().host(coordinatorID)
+		return findCoordinator(r, kmsg.FindCoordinatorResponse{NodeID: coordinatorID, Host: host, Port: port})
 	case *kmsg.ListOffsetsRequest:
-		return conn.broker.listOffsets(r)
+		return listOffsets(r, conn.broker.replica)
 	case *kmsg.OffsetForLeaderEpochRequest:
-		return conn.broker.offsetForLeaderEpoch(r)
+		return offsetForLeaderEpoch(r, conn.broker.replica)
 	case *kmsg.FetchRequest:
 		return conn.broker.fetch(conn, r)
 	case *kmsg.JoinGroupRequest:
@@ -227,12 +219,7 @@ func (c *Cluster) handle(conn *connection, request kmsg.Request) kmsg.Response {
 }
 
 func (c *Cluster) send(conn *connection, correlation int32, response kmsg.Response) {
-	frame := kbin.AppendInt32(make([]byte, 4, 256), correlation)
-	if response.IsFlexible() && response.Key() != kmsg.ApiVersions.Int16() {
-		frame = append(frame, 0) // no tagged fields
-	}
-	frame = response.AppendTo(frame)
-	binary.BigEndian.PutUint32(frame, uint32(len(frame)-4))
+	frame := faultnet.ResponseFrame(correlation, response)
 	defer c.lock()()
 	if !conn.silent {
 		conn.client.traffic.Received += len(frame)

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/assignkit/assignkit/internal/group/wire"
+	"github.com/assignkit/assignkit/internal/kafka/nullable"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -27,11 +28,13 @@ type producer struct {
 
 func (p *producer) isOpen() bool { return !p.deadline.IsZero() }
 
-// begin opens a transaction, unless one is open.
-func (p *producer) begin() {
-	if !p.isOpen() {
+// begin is like check, but also opens a transaction if the epoch is valid.
+func (p *producer) begin(epoch int16) int16 {
+	code := p.check(epoch)
+	if code == 0 && !p.isOpen() {
 		p.deadline = time.Now().Add(p.timeout)
 	}
+	return code
 }
 
 func (p *producer) end() {
@@ -64,8 +67,8 @@ func (p *producer) check(epoch int16) int16 {
 func (c *Cluster) handleTransactional(conn *connection, request kmsg.Request) kmsg.Response {
 	switch r := request.(type) {
 	case *kmsg.InitProducerIDRequest:
-		p := cmp.Or(c.groups.producers[text(r.TransactionalID)], &producer{id: int64(len(c.groups.producers))})
-		c.groups.producers[text(r.TransactionalID)] = p
+		p := cmp.Or(c.groups.producers[nullable.Text(r.TransactionalID)], &producer{id: int64(len(c.groups.producers))})
+		c.groups.producers[nullable.Text(r.TransactionalID)] = p
 		p.end()
 		p.epoch++
 		p.sequence = 0
@@ -73,14 +76,13 @@ func (c *Cluster) handleTransactional(conn *connection, request kmsg.Request) km
 		return &kmsg.InitProducerIDResponse{ProducerID: p.id, ProducerEpoch: p.epoch}
 	case *kmsg.AddOffsetsToTxnRequest:
 		p := c.groups.producers[r.TransactionalID]
-		code := p.check(r.ProducerEpoch)
+		code := p.begin(r.ProducerEpoch)
 		if code == 0 {
-			p.begin()
 			p.group = r.Group
 		}
 		return &kmsg.AddOffsetsToTxnResponse{ErrorCode: code}
 	case *kmsg.AddPartitionsToTxnRequest:
-		return c.addPartitionsToTxn(r)
+		return addPartitionsResponse(r, c.groups.producers[r.TransactionalID].begin(r.ProducerEpoch))
 	case *kmsg.ProduceRequest:
 		return c.produceResults(r)
 	case *kmsg.TxnOffsetCommitRequest:
@@ -99,19 +101,27 @@ func (c *Cluster) txnOffsetCommit(view *state, r *kmsg.TxnOffsetCommitRequest) k
 	} else if !producer.isOpen() { // Kafka verifies that (KIP-890)
 		refusal = kerr.InvalidTxnState.Code
 	}
+	return txnOffsetCommitResponse(r, func(o wire.Offset) int16 {
+		if view.partition(o.Topic, o.Partition) == nil {
+			return kerr.UnknownTopicOrPartition.Code
+		}
+		if refusal == 0 {
+			producer.pending[o.TopicPartition] = o
+		}
+		return refusal
+	})
+}
+
+// txnOffsetCommitResponse passes each offset to store, which returns its code.
+func txnOffsetCommitResponse(r *kmsg.TxnOffsetCommitRequest, store func(wire.Offset) int16) kmsg.Response {
 	response := kmsg.NewPtrTxnOffsetCommitResponse()
 	for _, t := range r.Topics {
 		results := kmsg.TxnOffsetCommitResponseTopic{Topic: t.Topic}
 		for _, p := range t.Partitions {
-			at, code := strategy.TopicPartition{Topic: t.Topic, Partition: p.Partition}, refusal
-			if view.partition(t.Topic, p.Partition) == nil {
-				code = kerr.UnknownTopicOrPartition.Code
-			}
-			if code == 0 {
-				producer.pending[at] = wire.Offset{
-					TopicPartition: at, Offset: p.Offset, LeaderEpoch: p.LeaderEpoch, Metadata: text(p.Metadata),
-				}
-			}
+			code := store(wire.Offset{
+				Topic: t.Topic, Partition: p.Partition,
+				Offset: p.Offset, LeaderEpoch: p.LeaderEpoch, Metadata: nullable.Text(p.Metadata),
+			})
 			results.Partitions = append(results.Partitions,
 				kmsg.TxnOffsetCommitResponseTopicPartition{Partition: p.Partition, ErrorCode: code})
 		}
@@ -130,7 +140,7 @@ func (c *Cluster) checkMember(r *kmsg.TxnOffsetCommitRequest) wire.Code {
 		return code
 	}
 	return c.groups.machine.CheckTransactional(&wire.Commit{
-		Group: r.Group, MemberID: r.MemberID, InstanceID: text(r.InstanceID), Generation: r.Generation,
+		Group: r.Group, MemberID: r.MemberID, InstanceID: nullable.Text(r.InstanceID), Generation: r.Generation,
 	})
 }
 
@@ -184,15 +194,6 @@ func (c *Cluster) isPending(group string, at strategy.TopicPartition) bool {
 	return false
 }
 
-func (c *Cluster) addPartitionsToTxn(r *kmsg.AddPartitionsToTxnRequest) kmsg.Response {
-	p := c.groups.producers[r.TransactionalID]
-	code := p.check(r.ProducerEpoch)
-	if code == 0 {
-		p.begin()
-	}
-	return addPartitionsResponse(r, code)
-}
-
 func addPartitionsResponse(r *kmsg.AddPartitionsToTxnRequest, code int16) kmsg.Response {
 	response := kmsg.NewPtrAddPartitionsToTxnResponse()
 	for _, t := range r.Topics {
@@ -210,7 +211,7 @@ func addPartitionsResponse(r *kmsg.AddPartitionsToTxnRequest, code int16) kmsg.R
 // [Options.OnResult]. A producer must write uncompressed batches to one
 // partition.
 func (c *Cluster) produceResults(r *kmsg.ProduceRequest) kmsg.Response {
-	p := c.groups.producers[text(r.TransactionID)]
+	p := c.groups.producers[nullable.Text(r.TransactionID)]
 	return produceResponse(r, func(encoded []byte) int16 {
 		var b kmsg.RecordBatch
 		err := b.ReadFrom(encoded)

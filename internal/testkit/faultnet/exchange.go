@@ -53,7 +53,7 @@ func (x *Exchange) roundTrip() []byte {
 	_, err := x.link.broker.Write(Sized(x.Request.AppendTo(append(make([]byte, 4, 256), x.header...))))
 	var frame []byte
 	if err == nil {
-		frame, err = readFrame(x.link.broker)
+		frame, err = ReadFrame(x.link.broker)
 	}
 	if err != nil {
 		x.link.close()
@@ -86,8 +86,17 @@ func Sized(frame []byte) []byte {
 	return frame
 }
 
-// readFrame reads a Kafka frame, and returns it without the size prefix.
-func readFrame(r io.Reader) ([]byte, error) {
+// ResponseFrame encodes a response with its size and header.
+func ResponseFrame(correlation int32, response kmsg.Response) []byte {
+	frame := kbin.AppendInt32(make([]byte, 4, 256), correlation)
+	if hasTaggedHeader(response) {
+		frame = append(frame, 0) // the number of tagged fields
+	}
+	return Sized(response.AppendTo(frame))
+}
+
+// ReadFrame reads a Kafka frame, and returns it without the size prefix.
+func ReadFrame(r io.Reader) ([]byte, error) {
 	var size [4]byte
 	if _, err := io.ReadFull(r, size[:]); err != nil {
 		return nil, err

@@ -8,6 +8,8 @@ import (
 	"sync/atomic"
 	"syscall"
 	"time"
+
+	"github.com/assignkit/assignkit/internal/wait"
 )
 
 // A Path is a network that drops packets without a refusal. Its dials take as
@@ -121,10 +123,7 @@ func (p *Path) reach(ctx context.Context, ip string, timeout time.Duration) bool
 		if !p.hasVanished(ip) {
 			return true
 		}
-		select {
-		case <-time.After(pause):
-		case <-ctx.Done():
-		}
+		wait.Sleep(ctx, pause)
 	}
 	return false
 }

@@ -181,7 +181,7 @@ func (p *Proxy) serve(l *link) {
 		defer close(frames)
 		defer l.close()
 		for {
-			frame, err := readFrame(l.client)
+			frame, err := ReadFrame(l.client)
 			if err != nil {
 				return
 			}
@@ -205,7 +205,7 @@ func (p *Proxy) relay(conn *link, frame []byte) error {
 	reader := kbin.Reader{Src: frame}
 	key := reader.Int16()
 	version := reader.Int16()
-	reader.Int32() // the correlation id
+	correlation := reader.Int32()
 	clientID := reader.NullableString()
 	req := kmsg.RequestForKey(key)
 	if req == nil || clientID == nil {
@@ -237,16 +237,10 @@ func (p *Proxy) relay(conn *link, frame []byte) error {
 	if exchange.Response == nil && exchange.Frame == nil {
 		// The test does not change this response, so skip decoding it.
 		raw := exchange.roundTrip()
-		out = append(make([]byte, 4), raw...)
+		out = Sized(append(make([]byte, 4), raw...))
 	} else {
-		response := exchange.Forward()
-		out = append(make([]byte, 4, 512), frame[4:8]...) // size, correlation id
-		if hasTaggedHeader(response) {
-			out = append(out, 0) // the number of tagged fields
-		}
-		out = response.AppendTo(out)
+		out = ResponseFrame(correlation, exchange.Forward())
 	}
-	out = Sized(out)
 
 	if exchange.Frame != nil {
 		out = exchange.Frame(out)

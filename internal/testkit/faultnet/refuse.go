@@ -10,7 +10,7 @@ func (x *Exchange) Refuse(code int16) {
 	case *kmsg.JoinGroupRequest, *kmsg.SyncGroupRequest, *kmsg.LeaveGroupRequest:
 		x.Response = request.ResponseKind()
 	case *kmsg.OffsetCommitRequest:
-		x.Response = refusedCommit(request, code)
+		x.Response = RefusedCommit(request, code)
 	}
 
 	switch r := x.Forward().(type) {
@@ -61,7 +61,8 @@ func (x *Exchange) Refuse(code int16) {
 	}
 }
 
-func refusedCommit(request *kmsg.OffsetCommitRequest, code int16) *kmsg.OffsetCommitResponse {
+// RefusedCommit returns a response with the code for every partition.
+func RefusedCommit(request *kmsg.OffsetCommitRequest, code int16) *kmsg.OffsetCommitResponse {
 	response := &kmsg.OffsetCommitResponse{Version: request.Version}
 	for _, t := range request.Topics {
 		topic := kmsg.OffsetCommitResponseTopic{Topic: t.Topic, TopicID: t.TopicID}

@@ -10,11 +10,13 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"runtime"
 	"slices"
 	"strings"
 	"syscall"
 	"time"
+
+	"github.com/assignkit/assignkit/internal/testkit/subprocess"
+	"github.com/assignkit/assignkit/internal/wait"
 )
 
 // A broker is a Kafka process and its files, which survive restarts.
@@ -76,55 +78,35 @@ var groupLines = []string{
 	"-Dorg.slf4j.simpleLogger.showDateTime=true", "-Dorg.slf4j.simpleLogger.dateTimeFormat=[yyyy-MM-dd HH:mm:ss,SSSXXX]",
 }
 
-// start starts the process. Its output is added to the log.
+// start starts the broker's JVM.
 func (b *broker) start(libs string, extra ...string) error {
+	options := slices.Concat(share(), b.archives(), groupLines)
+	return b.run(java(classPath(libs, extra...), options, "kafka.Kafka", b.path("server.properties")))
+}
+
+// run starts a process. Its output is added to the log.
+func (b *broker) run(cmd *exec.Cmd) error {
 	log, err := os.OpenFile(b.path("log"), os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o600)
 	if err != nil {
 		return err
 	}
 	defer func() { _ = log.Close() }() // the child has its own descriptor
-	options := slices.Concat(share(), b.archives(), groupLines)
-	cmd := java(classPath(libs, extra...), options, "kafka.Kafka", b.path("server.properties"))
 	cmd.Stdout, cmd.Stderr = log, log
-	return b.run(cmd)
-}
 
-// run starts the process on a thread that lives as long as the process. Linux
-// kills the child when its parent thread exits, and Go ends a thread when a
-// goroutine that has locked it returns.
-func (b *broker) run(cmd *exec.Cmd) error {
-	started, done := make(chan error), make(chan struct{})
-	go func() {
-		runtime.LockOSThread()
-		defer runtime.UnlockOSThread()
-		err := cmd.Start()
-		if err == nil {
-			b.cmd = cmd
-			b.done = done
-			b.asked = false
-		}
-		started <- err
-		if err == nil {
-			_ = cmd.Wait() // cmd.ProcessState has the result
-			b.ended = time.Now()
-			close(done)
-		}
-	}()
-	return <-started
+	done := make(chan struct{})
+	err = subprocess.StartOnThread(cmd, func() {
+		b.ended = time.Now()
+		close(done)
+	})
+	if err == nil {
+		b.cmd, b.done = cmd, done
+		b.asked = false
+	}
+	return err
 }
 
 // running reports whether the process is alive.
-func (b *broker) running() bool {
-	if b.cmd == nil {
-		return false
-	}
-	select {
-	case <-b.done:
-		return false
-	default:
-		return true
-	}
-}
+func (b *broker) running() bool { return b.cmd != nil && !wait.Closed(b.done) }
 
 // failure describes an unexpected exit, with the end of the log. It returns ""
 // if the process is running or was stopped on purpose.
@@ -145,7 +127,7 @@ func (b *broker) kill() {
 }
 
 // stop shuts the process down gracefully, and kills it if that takes too long.
-func (b *broker) stop(patience time.Duration) error {
+func (b *broker) stop() error {
 	if !b.running() {
 		return errors.New("it does not run")
 	}

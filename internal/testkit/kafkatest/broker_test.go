@@ -4,7 +4,6 @@ package kafkatest
 
 import (
 	"fmt"
-	"os"
 	"os/exec"
 	"strings"
 	"syscall"
@@ -16,13 +15,7 @@ import (
 func program(t *testing.T, dir, script string) *broker {
 	t.Helper()
 	b := &broker{id: 7, dir: dir}
-	log, err := os.Create(b.path("log"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer log.Close()
 	cmd := exec.Command("sh", "-c", script)
-	cmd.Stdout = log
 	group(cmd)
 	if err := b.run(cmd); err != nil {
 		t.Fatal(err)
@@ -70,7 +63,7 @@ func TestEndedByItself(t *testing.T) {
 			for !strings.Contains(string(b.tail()), "ready") {
 				time.Sleep(time.Millisecond)
 			}
-			if err := b.stop(patience); err != nil {
+			if err := b.stop(); err != nil {
 				t.Error(err)
 			}
 		}, nil},

@@ -165,7 +165,7 @@ func (c *Cluster) Kill(id int) {
 // Stop shuts a broker down gracefully, and waits for it to exit.
 func (c *Cluster) Stop(id int) {
 	c.t.Helper()
-	if err := c.brokers[id].stop(patience); err != nil {
+	if err := c.brokers[id].stop(); err != nil {
 		c.t.Fatalf("kafkatest: stopping broker %d: %v", id, err)
 	}
 }
@@ -275,7 +275,7 @@ func (c *Cluster) end() {
 	}
 	for _, b := range c.brokers {
 		if b.dump != "" && !c.t.Failed() {
-			_ = b.stop(patience) // only a clean shutdown writes the class archive
+			_ = b.stop() // only a clean shutdown writes the class archive
 		}
 		b.kill()
 	}

@@ -157,14 +157,8 @@ func (c *Cluster) startZooKeeper() error {
 	if err := os.WriteFile(z.path("zoo.cfg"), settings, 0o600); err != nil {
 		return err
 	}
-	log, err := os.Create(z.path("log"))
-	if err != nil {
-		return err
-	}
-	defer func() { _ = log.Close() }() // the child has its own descriptor
 	options := []string{"-Dzookeeper.jmx.log4j.disable=true"}
 	cmd := java(classPath(c.libs), options, "org.apache.zookeeper.server.ZooKeeperServerMain", z.path("zoo.cfg"))
-	cmd.Stdout, cmd.Stderr = log, log
 	c.t.Cleanup(func() {
 		if !z.running() {
 			c.t.Errorf("kafkatest: ZooKeeper is not running:\n%s", z.tail())

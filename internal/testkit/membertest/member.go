@@ -12,6 +12,7 @@ import (
 
 	"github.com/assignkit/assignkit/consumer"
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
+	"github.com/assignkit/assignkit/internal/wait"
 )
 
 // Config returns a silent configuration with short intervals.
@@ -81,14 +82,7 @@ func (m *Member) Start(run func(context.Context) error) {
 }
 
 // Ended reports whether the member's function has returned.
-func (m *Member) Ended() bool {
-	select {
-	case <-m.Done:
-		return true
-	default:
-		return false
-	}
-}
+func (m *Member) Ended() bool { return wait.Closed(m.Done) }
 
 // Result waits for the member's function, and returns its error.
 func (m *Member) Result() error {

@@ -6,14 +6,13 @@ import (
 	"context"
 	"fmt"
 	"time"
+
+	"github.com/assignkit/assignkit/internal/wait"
 )
 
 // Sleep waits for d, or until ctx ends. If ctx has ended, it returns the cause.
 func Sleep(ctx context.Context, d time.Duration) error {
-	select {
-	case <-time.After(d):
-	case <-ctx.Done():
-	}
+	wait.Sleep(ctx, d)
 	return context.Cause(ctx)
 }
 

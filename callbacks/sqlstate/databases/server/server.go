@@ -17,6 +17,9 @@ import (
 	"strconv"
 	"syscall"
 	"time"
+
+	"github.com/assignkit/assignkit/internal/testkit/subprocess"
+	"github.com/assignkit/assignkit/internal/wait"
 )
 
 // A Server is a running PostgreSQL. The caller stops it.
@@ -99,30 +102,11 @@ func (s *Server) start(ctx context.Context, bin string, settings []string) error
 	cmd.Dir = s.dir
 	cmd.Stdout = s.log
 	cmd.Stderr = s.log
-	if err := s.run(cmd); err != nil {
+	if err := subprocess.StartOnThread(cmd, func() { close(s.ended) }); err != nil {
 		return err
 	}
+	s.cmd = cmd
 	return s.await(ctx, bin, owner)
-}
-
-// run starts the server from a thread that stays locked until the server exits.
-// Linux would stop the server if that thread ended first.
-func (s *Server) run(cmd *exec.Cmd) error {
-	started := make(chan error)
-	go func() {
-		runtime.LockOSThread()
-		defer runtime.UnlockOSThread()
-		if err := cmd.Start(); err != nil {
-			started <- err
-			return
-		}
-		s.cmd = cmd
-		started <- nil
-		_ = cmd.Wait() // ProcessState has the result
-		close(s.ended)
-	}()
-
-	return <-started
 }
 
 // handOver makes an unprivileged user the folder's owner if needed, because
@@ -204,10 +188,8 @@ func (s *Server) Stop() error {
 
 // stop ends the server's process, and kills it if that takes too long.
 func (s *Server) stop() error {
-	select {
-	case <-s.ended:
+	if wait.Closed(s.ended) {
 		return fmt.Errorf("PostgreSQL had ended before it was stopped: %s\n%s", s.cmd.ProcessState, s.log)
-	default:
 	}
 
 	// SIGINT asks for PostgreSQL's fast shutdown, which does not wait for

@@ -9,6 +9,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/assignkit/assignkit/internal/testkit/subprocess"
 )
 
 // The server must survive the exit of the caller's thread.
@@ -25,8 +27,8 @@ func TestRunOutlivesThread(t *testing.T) {
 	cmd.SysProcAttr = childAttr()
 
 	// Start the process from a thread, and wait until that thread is gone.
-	s := &Server{ended: make(chan struct{})}
-	thread := onLockedThread(func() { err = s.run(cmd) })
+	ended := make(chan struct{})
+	thread := onLockedThread(func() { err = subprocess.StartOnThread(cmd, func() { close(ended) }) })
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -44,7 +46,7 @@ func TestRunOutlivesThread(t *testing.T) {
 	if err := in.Close(); err != nil {
 		t.Error(err)
 	}
-	<-s.ended
+	<-ended
 }
 
 // onLockedThread runs f on a thread that then exits, and returns its id.
