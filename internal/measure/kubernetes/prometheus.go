@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 	"regexp"
+	"slices"
 	"strconv"
 	"time"
 
@@ -41,21 +42,15 @@ func (t *experiment) autoscalersPath() string {
 // would keep the replicas, and so meet every limit.
 func (t *experiment) awaitAutoscaler(ctx context.Context) error {
 	return t.await(ctx, "the HPA to get the gauge", func() bool {
+		type condition struct{ Type, Status string }
 		var hpa struct {
-			Status struct {
-				Conditions []struct{ Type, Status string }
-			}
+			Status struct{ Conditions []condition }
 		}
 		err := t.cluster.Get(ctx, t.autoscalersPath()+"/"+t.page.Name, &hpa)
 		if err != nil {
 			t.timeline.Print("reading the HPA failed: ", err)
 		}
-		for _, condition := range hpa.Status.Conditions {
-			if condition.Type == "ScalingActive" {
-				return condition.Status == "True"
-			}
-		}
-		return false
+		return slices.Contains(hpa.Status.Conditions, condition{Type: "ScalingActive", Status: "True"})
 	})
 }
 

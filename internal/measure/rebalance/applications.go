@@ -16,6 +16,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/assignkit/assignkit/internal/stats"
 	"github.com/assignkit/assignkit/internal/testkit/kafkatest"
 	"github.com/assignkit/assignkit/internal/testkit/subprocess"
 )
@@ -67,11 +68,12 @@ func applicationRows(scenario string, own, peer []result) (rows table) {
 		return rows
 	}
 	add("share of the bound", func(runs []result) string {
-		share := median(runs, func(r result) float64 { return r.rate / r.bound })
-		return fmt.Sprintf("%.2f (%.0f records/s)", share, median(runs, func(r result) float64 { return r.rate }))
+		share := stats.MedianOf(runs, func(r result) float64 { return r.rate / r.bound })
+		rate := stats.MedianOf(runs, func(r result) float64 { return r.rate })
+		return fmt.Sprintf("%.2f (%.0f records/s)", share, rate)
 	})
 	add("repeated records", func(runs []result) string {
-		return fmt.Sprintf("%.0f", median(runs, func(r result) float64 { return float64(r.repeated) }))
+		return fmt.Sprintf("%.0f", stats.MedianOf(runs, func(r result) float64 { return float64(r.repeated) }))
 	})
 	return rows
 }

@@ -19,6 +19,7 @@ import (
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer"
 	"github.com/assignkit/assignkit/internal/testkit/subprocess"
+	"github.com/assignkit/assignkit/internal/wait"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -132,14 +133,13 @@ func startAssignkit(self *member) (stop func() error, err error) {
 	if self.signals {
 		ctx = client.CloseOn(ctx, signal)
 	}
-	done := make(chan struct{})
-	go func() {
-		defer close(done)
+	var running sync.WaitGroup
+	running.Go(func() {
 		defer signal()
 		if err := client.Run(ctx, assignkitHandler(self)); err != nil {
 			self.fail(err)
 		}
-	}()
+	})
 
 	return func() (err error) {
 		if self.signals {
@@ -147,7 +147,7 @@ func startAssignkit(self *member) (stop func() error, err error) {
 		} else {
 			err = client.Close()
 		}
-		<-done
+		running.Wait()
 		return err
 	}, nil
 }
@@ -185,13 +185,11 @@ func assignkitState(warmUp time.Duration) callbacks.Callbacks {
 	var prepared sync.Map
 	return callbacks.Funcs{
 		OnPrepare: func(ctx context.Context, p *callbacks.Preparation) error {
-			select {
-			case <-time.After(warmUp):
-				prepared.Store(p.Partition, true)
-				return nil
-			case <-ctx.Done():
+			if !wait.Sleep(ctx, warmUp) {
 				return ctx.Err()
 			}
+			prepared.Store(p.Partition, true)
+			return nil
 		},
 		OnDiscard: func(_ context.Context, p *callbacks.Preparation) error {
 			prepared.Delete(p.Partition)
@@ -253,20 +251,19 @@ func startSarama(self *member, strategy sarama.BalanceStrategy) (stop func() err
 	}
 
 	ctx, cancel := context.WithCancel(context.Background())
-	done := make(chan struct{})
-	go func() {
-		defer close(done)
+	var running sync.WaitGroup
+	running.Go(func() {
 		for ctx.Err() == nil { // Consume returns after an eager rebalance or an error
 			err := group.Consume(ctx, []string{self.topic}, saramaHandler{self})
 			if errors.Is(err, sarama.ErrClosedConsumerGroup) {
 				return
 			}
 		}
-	}()
+	})
 
 	return func() error {
 		cancel()
-		<-done
+		running.Wait()
 		return group.Close()
 	}, nil
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -116,8 +117,7 @@ func (w *loadWriter) write(ctx context.Context, partition int32) {
 	}
 	w.client.Produce(ctx, record, func(_ *kgo.Record, err error) {
 		if err != nil {
-			failure := err // copied here so that err does not escape to the heap on success
-			w.failed.CompareAndSwap(nil, &failure)
+			w.failed.CompareAndSwap(nil, new(err)) // a copy, so that err does not escape to the heap on success
 		}
 	})
 }
@@ -140,9 +140,9 @@ func startTrickle(ctx context.Context, l load) (stop func() error, err error) {
 		return nil, err
 	}
 	w.stamped = true
-	quit, done := make(chan struct{}), make(chan struct{})
-	go func() {
-		defer close(done)
+	quit := make(chan struct{})
+	var writer sync.WaitGroup
+	writer.Go(func() {
 		next := time.Now()
 		for {
 			next = next.Add(time.Second / time.Duration(l.Rate))
@@ -153,10 +153,11 @@ func startTrickle(ctx context.Context, l load) (stop func() error, err error) {
 				w.write(ctx, 0) // the partitioner ignores this partition
 			}
 		}
-	}()
+	})
+
 	return func() error {
 		close(quit)
-		<-done
+		writer.Wait()
 		defer w.client.Close()
 		return w.flush(ctx)
 	}, nil

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/assignkit/assignkit/internal/wait"
 )
 
 // franzPrefetch is the number of batches queued per partition. It is large, so
@@ -43,14 +45,11 @@ func startFranz(self *member) (stop func() error, err error) {
 		return nil, err
 	}
 
-	done := make(chan struct{})
-	go func() {
-		defer close(done)
-		franz.poll()
-	}()
+	var polling sync.WaitGroup
+	polling.Go(franz.poll)
 	return func() error {
 		franz.client.Close()
-		<-done
+		polling.Wait()
 		return nil
 	}, nil
 }
@@ -127,10 +126,8 @@ func (f *franzMember) consume(worker *franzWorker) {
 			return
 		case records := <-worker.batches:
 			for _, record := range records {
-				select {
-				case <-worker.quit: // the partition's next owner reads the remaining records
+				if wait.Closed(worker.quit) { // the partition's next owner reads the remaining records
 					return
-				default:
 				}
 
 				f.deliver(record.Partition, record.Offset)

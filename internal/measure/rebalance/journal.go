@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"sync"
@@ -66,9 +67,7 @@ func (j *journal) own(member string, partitions []int32, mine bool) {
 func (j *journal) end(err error) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	if j.broken == nil {
-		j.broken = err
-	}
+	j.broken = cmp.Or(j.broken, err)
 }
 
 // settled reports whether the members share the partitions evenly, each owner

@@ -25,7 +25,6 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/assignkit/assignkit/internal/stats"
 	"github.com/assignkit/assignkit/internal/testkit/kafkatest"
 )
 
@@ -241,13 +240,4 @@ func (t table) String() string {
 		}
 	}
 	return b.String()
-}
-
-// median returns the median of one figure of each item.
-func median[T any](list []T, figure func(T) float64) float64 {
-	var figures []float64
-	for _, item := range list {
-		figures = append(figures, figure(item))
-	}
-	return stats.Median(figures)
 }

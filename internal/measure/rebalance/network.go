@@ -65,7 +65,7 @@ func networkTable(clients []string, results map[trip][]result) table {
 		for _, roundTrip := range roundTrips {
 			row := []string{measure, fmt.Sprintf("%.0f ms", ms(roundTrip))}
 			for _, name := range clients {
-				row = append(row, fmt.Sprintf("%.0f ms", median(results[trip{name, roundTrip}], figure)))
+				row = append(row, fmt.Sprintf("%.0f ms", stats.MedianOf(results[trip{name, roundTrip}], figure)))
 			}
 			t = append(t, row)
 		}

@@ -132,10 +132,10 @@ func logEndTables(results []shapeResult) []table {
 			rounds := s.rounds[reader]
 			p50, p99 := none, none
 			if s.load.Rate > 0 {
-				p50 = fmt.Sprintf("%.1f", median(rounds, func(u usage) float64 { return ms(u.Latency.P50) }))
-				p99 = fmt.Sprintf("%.1f", median(rounds, func(u usage) float64 { return ms(u.Latency.P99) }))
+				p50 = fmt.Sprintf("%.1f", stats.MedianOf(rounds, func(u usage) float64 { return ms(u.Latency.P50) }))
+				p99 = fmt.Sprintf("%.1f", stats.MedianOf(rounds, func(u usage) float64 { return ms(u.Latency.P99) }))
 			}
-			cpu := fmt.Sprintf("%.1f", median(rounds, usage.cpu)/1e3)
+			cpu := fmt.Sprintf("%.1f", stats.MedianOf(rounds, usage.cpu)/1e3)
 			t = append(t, []string{s.title, reader, strconv.Itoa(len(rounds)), cpu, s.peerRatio(reader), p50, p99})
 		}
 	}

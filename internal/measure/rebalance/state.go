@@ -14,6 +14,7 @@ import (
 
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer/saramawrap"
+	"github.com/assignkit/assignkit/internal/stats"
 	"github.com/assignkit/assignkit/internal/testkit/kafkatest"
 	"github.com/assignkit/assignkit/strategies/sticky"
 	"github.com/assignkit/assignkit/strategy"
@@ -152,7 +153,7 @@ func stateTable(list []client, results [][]result) table {
 	for event, name := range stateEvents {
 		for i, runs := range results {
 			longest := func(pauses func(gaps) []float64) string {
-				figure := median(runs, func(r result) float64 {
+				figure := stats.MedianOf(runs, func(r result) float64 {
 					return slices.Max(append([]float64{0}, pauses(r.windows[event])...))
 				})
 				if figure == 0 {
@@ -160,12 +161,13 @@ func stateTable(list []client, results [][]result) table {
 				}
 				return fmt.Sprintf("%.0f ms", figure)
 			}
+			together := stats.MedianOf(runs, func(r result) float64 { return r.windows[event].sum() })
 			t = append(t, []string{
 				name, list[i].name,
-				fmt.Sprintf("%.0f", median(runs, func(r result) float64 { return float64(r.loads[event]) })),
+				fmt.Sprintf("%.0f", stats.MedianOf(runs, func(r result) float64 { return float64(r.loads[event]) })),
 				longest(func(g gaps) []float64 { return g.kept }),
 				longest(func(g gaps) []float64 { return g.moved }),
-				fmt.Sprintf("%.1f s", median(runs, func(r result) float64 { return r.windows[event].sum() })/1e3),
+				fmt.Sprintf("%.1f s", together/1e3),
 				longest(func(g gaps) []float64 { return g.control }),
 			})
 		}

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -36,14 +37,13 @@ func startProducer(brokers []string, topic string, s settings) (*producer, error
 
 func (p *producer) run(ctx context.Context, topic string, s settings) {
 	defer close(p.done)
-	ticks := time.NewTicker(s.every)
-	defer ticks.Stop()
+	ticks := time.Tick(s.every)
 	for offset := int64(0); ctx.Err() == nil; offset++ {
 		if offset >= s.backlog {
 			select {
 			case <-ctx.Done():
 				return
-			case <-ticks.C:
+			case <-ticks:
 			}
 		}
 		value := fmt.Appendf(nil, "%d %s", offset, time.Now().Format(time.RFC3339Nano))
@@ -83,10 +83,7 @@ func (p *producer) stop(ctx context.Context) ([]int64, error) {
 	p.client.Close()
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.err != nil {
-		err = p.err
-	}
-	return p.produced, err
+	return p.produced, cmp.Or(p.err, err)
 }
 
 // A control is the baseline reader. It reads a topic with plain fetch requests,

@@ -21,10 +21,10 @@ import (
 )
 
 // A starter starts a member, which runs until ctx ends. The member reports each
-// change in its number of partitions. The returned function waits for its end.
-type starter func(ctx context.Context, t *experiment, change func(partitions int)) (wait func(), err error)
+// change in its number of partitions. t.running waits for its end.
+type starter func(ctx context.Context, t *experiment, change func(partitions int)) error
 
-func startAssignkit(ctx context.Context, trial *experiment, change func(int)) (func(), error) {
+func startAssignkit(ctx context.Context, trial *experiment, change func(int)) error {
 	// The dialer counts the member's traffic.
 	saramaConfig := sarama.NewConfig()
 	saramaConfig.Net.Proxy.Enable = true
@@ -57,22 +57,20 @@ func startAssignkit(ctx context.Context, trial *experiment, change func(int)) (f
 
 	client, err := consumer.New(cfg)
 	if err != nil {
-		return nil, err
+		return err
 	}
 
-	done := make(chan struct{})
-	go func() {
-		defer close(done)
+	trial.running.Go(func() {
 		err := client.Run(ctx, func(_ context.Context, m *consumer.Message) error {
 			trial.received(m.Key)
 			return nil
 		})
 		trial.fail(err)
-	}()
-	return func() { <-done }, nil
+	})
+	return nil
 }
 
-func startFranz(ctx context.Context, trial *experiment, change func(int)) (func(), error) {
+func startFranz(ctx context.Context, trial *experiment, change func(int)) error {
 	count := func(sign int) func(context.Context, *kgo.Client, map[string][]int32) {
 		return func(_ context.Context, _ *kgo.Client, partitions map[string][]int32) {
 			for _, list := range partitions {
@@ -100,18 +98,16 @@ func startFranz(ctx context.Context, trial *experiment, change func(int)) (func(
 
 	client, err := kgo.NewClient(opts...)
 	if err != nil {
-		return nil, err
+		return err
 	}
 
-	done := make(chan struct{})
-	go func() {
-		defer close(done)
+	trial.running.Go(func() {
 		defer client.Close()
 		for ctx.Err() == nil {
 			client.PollFetches(ctx).EachRecord(func(r *kgo.Record) { trial.received(r.Key) })
 		}
-	}()
-	return func() { <-done }, nil
+	})
+	return nil
 }
 
 // A traffic is a dialer that counts the bytes of its connections, both ways.

@@ -38,6 +38,7 @@ type experiment struct {
 	idle    time.Duration // 0 skips that part
 	traffic traffic
 	fail    context.CancelCauseFunc
+	running sync.WaitGroup // the members
 
 	began   time.Time
 	first   atomic.Int64 // the time from began to the first record
@@ -57,22 +58,16 @@ func (t *experiment) run(ctx context.Context, start starter) (result, error) {
 	ctx, cancel := context.WithTimeout(ctx, patience+t.idle)
 	defer cancel()
 	ctx, t.fail = context.WithCancelCause(ctx)
-	var waits []func()
-	defer func() {
-		t.fail(nil)
-		for _, wait := range waits {
-			wait()
-		}
-	}()
+	defer t.running.Wait()
+	defer t.fail(nil)
 	runtime.GC() // of the experiment before
 	t.owned = make([]int, t.members)
 	t.began = time.Now()
 	for member := range t.members {
-		wait, err := start(ctx, t, func(n int) { t.change(member, n) })
+		err := start(ctx, t, func(n int) { t.change(member, n) })
 		if err != nil {
 			return result{}, err
 		}
-		waits = append(waits, wait)
 	}
 	return t.measure(ctx, producer)
 }

@@ -118,8 +118,8 @@ func compare(ctx context.Context, out io.Writer, brokers []string, group shape, 
 	// A row has the medians of the last runs. Only the very last run measures
 	// the idle cost, so those rows ask for one.
 	row := func(measure, format string, runs int, of func(result) float64) {
-		theirs := median(results[0][opts.runs-runs:], of)
-		ours := median(results[1][opts.runs-runs:], of)
+		theirs := stats.MedianOf(results[0][opts.runs-runs:], of)
+		ours := stats.MedianOf(results[1][opts.runs-runs:], of)
 		_, _ = fmt.Fprintf(out, "| %s | %s | "+format+" | "+format+" | %.2f |\n",
 			group.name, measure, theirs, ours, ours/theirs)
 	}
@@ -133,12 +133,4 @@ func compare(ctx context.Context, out io.Writer, brokers []string, group shape, 
 		row("idle CPU time in 10 s", "%.2f s", 1, func(r result) float64 { return r.idleCPU.Seconds() })
 	}
 	return nil
-}
-
-func median(results []result, of func(result) float64) float64 {
-	var values []float64
-	for _, r := range results {
-		values = append(values, of(r))
-	}
-	return stats.Median(values)
 }

@@ -6,7 +6,9 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/assignkit/assignkit/internal/delay"
 	"github.com/assignkit/assignkit/internal/measure/kubernetes/internal/cluster"
+	"github.com/assignkit/assignkit/internal/wait"
 )
 
 // A pod takes one Pod object from its creation to its removal.
@@ -42,7 +44,7 @@ func (p *pod) run(ctx context.Context) error {
 
 // bind waits for room on a node, unless the pod is deleted first.
 func (p *pod) bind(ctx context.Context) error {
-	for wait := time.Duration(0); p.survives(ctx, wait); wait = 500 * time.Millisecond {
+	for pause := time.Duration(0); p.survives(ctx, pause); pause = 500 * time.Millisecond {
 		node, err := p.kubelet.reserveNode(ctx, p)
 		if err != nil {
 			return err
@@ -60,13 +62,13 @@ func (p *pod) bind(ctx context.Context) error {
 
 // keepRunning starts the container, and restarts it until the pod is deleted.
 func (p *pod) keepRunning(ctx context.Context) error {
-	wait := p.startUp
-	for restarts := 0; p.survives(ctx, wait); restarts++ {
+	pause := p.startUp
+	for restarts := 0; p.survives(ctx, pause); restarts++ {
 		err := p.runContainer(ctx)
 		if err != nil {
 			return err
 		}
-		wait = backOff(restarts)
+		pause = backOff(restarts)
 	}
 	return nil
 }
@@ -74,11 +76,10 @@ func (p *pod) keepRunning(ctx context.Context) error {
 // backOff returns the wait after an exit, given the restarts before it. As in
 // Kubernetes, the first restart is immediate.
 func backOff(restarts int) time.Duration {
-	var wait time.Duration
-	for range restarts {
-		wait = min(max(2*wait, 10*time.Second), 5*time.Minute)
+	if restarts == 0 {
+		return 0
 	}
-	return wait
+	return delay.Doubled(10*time.Second, 5*time.Minute, restarts-1)
 }
 
 // survives waits for the given time. It returns false as soon as the pod is
@@ -92,14 +93,7 @@ func (p *pod) survives(ctx context.Context, d time.Duration) bool {
 	return ctx.Err() == nil && !p.isDeleted()
 }
 
-func (p *pod) isDeleted() bool {
-	select {
-	case <-p.deleted:
-		return true
-	default:
-		return false
-	}
-}
+func (p *pod) isDeleted() bool { return wait.Closed(p.deleted) }
 
 // markDeleted starts the termination. Only the watch's goroutine may call it.
 func (p *pod) markDeleted(grace time.Duration) {

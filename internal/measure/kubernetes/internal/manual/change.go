@@ -88,11 +88,11 @@ func AddEnv(name, fieldPath string) Change {
 func SetTag(tag string) Change {
 	return edit(Container+".image", func(container object, key string) error {
 		image, _ := container[key].(string)
-		colon := strings.LastIndex(image, ":")
-		if colon < 0 {
+		name, _, tagged := strings.CutLast(image, ":")
+		if !tagged {
 			return fmt.Errorf("the image %q has no tag", image)
 		}
-		container[key] = image[:colon+1] + tag
+		container[key] = name + ":" + tag
 		return nil
 	})
 }
