@@ -139,11 +139,7 @@ func (h *hosted) release() error {
 
 // inUse returns the loaded plugins, sorted by name. The caller holds c.mu.
 func (c *Catalog) inUse() []*hosted {
-	out := make([]*hosted, 0, len(c.hosted))
-	for _, name := range slices.Sorted(maps.Keys(c.hosted)) {
-		out = append(out, c.hosted[name])
-	}
-	return out
+	return slices.SortedFunc(maps.Values(c.hosted), func(a, b *hosted) int { return cmp.Compare(a.name, b.name) })
 }
 
 // Stats returns the statistics of the plugins in use, sorted by name.

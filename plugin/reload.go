@@ -54,9 +54,7 @@ func (c *Catalog) Reload(ctx context.Context) error {
 	// One plugin's failure does not keep the others from upgrading.
 	var errs []error
 	for _, h := range inUse {
-		if err := h.reload(ctx); err != nil {
-			errs = append(errs, err)
-		}
+		errs = append(errs, h.reload(ctx))
 	}
 	return errors.Join(errs...)
 }

@@ -2,6 +2,7 @@ package logs
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -17,20 +18,18 @@ const (
 	levelKey   = "@level"
 )
 
+// These translate slog's built-in keys to those of a log line, and back.
+var (
+	lineKeys = map[string]string{slog.TimeKey: timeKey, slog.MessageKey: messageKey, slog.LevelKey: levelKey}
+	slogKeys = map[string]string{timeKey: slog.TimeKey, messageKey: slog.MessageKey, levelKey: slog.LevelKey}
+)
+
 // NewHandler returns a handler that writes JSON lines for the host to parse.
 // The format is go-hclog's, which plugins in other languages may also use.
 func NewHandler(w io.Writer) slog.Handler {
 	renameKey := func(groups []string, attr slog.Attr) slog.Attr {
-		if len(groups) > 0 {
-			return attr
-		}
-		switch attr.Key { // built-in keys precede any attributes with the same name
-		case slog.TimeKey:
-			attr.Key = timeKey
-		case slog.MessageKey:
-			attr.Key = messageKey
-		case slog.LevelKey:
-			attr.Key = levelKey
+		if len(groups) == 0 { // built-in keys precede any attributes with the same name
+			attr.Key = cmp.Or(lineKeys[attr.Key], attr.Key)
 		}
 		return attr
 	}
@@ -77,14 +76,7 @@ func parseLogLine(line string) logLine {
 
 		// A later use is an attribute called time, msg or level, which
 		// NewHandler renamed along with the record's own keys.
-		switch key {
-		case timeKey:
-			field.Key = slog.TimeKey
-		case messageKey:
-			field.Key = slog.MessageKey
-		case levelKey:
-			field.Key = slog.LevelKey
-		}
+		field.Key = cmp.Or(slogKeys[key], key)
 		parsed.attrs = append(parsed.attrs, field)
 	}
 

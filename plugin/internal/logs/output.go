@@ -53,9 +53,7 @@ func (o *Output) Line(now time.Time, text string) {
 	parsed := parseLogLine(text)
 	crashing := o.keep(parsed.message)
 	logged, dropped := o.limiter.allow(now, crashing)
-	if dropped > 0 {
-		o.reportDropped(dropped)
-	}
+	o.reportDropped(dropped)
 	if logged {
 		parsed.log(context.Background(), o.Log)
 	}
@@ -108,15 +106,12 @@ func (o *Output) Last() string {
 
 // End logs the number of dropped lines that have not been reported yet. It is
 // called after the process has exited.
-func (o *Output) End() {
-	dropped := o.limiter.takeDropped()
-	if dropped > 0 {
-		o.reportDropped(dropped)
-	}
-}
+func (o *Output) End() { o.reportDropped(o.limiter.takeDropped()) }
 
 func (o *Output) reportDropped(lines int) {
-	o.Log.Warn("plugin output exceeds the rate limit; dropped lines", "lines", lines)
+	if lines > 0 {
+		o.Log.Warn("plugin output exceeds the rate limit; dropped lines", "lines", lines)
+	}
 }
 
 // Read logs the lines from r until r ends. The optional callback gets each line

@@ -15,6 +15,7 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/assignkit/assignkit/internal/wait"
 	"github.com/assignkit/assignkit/plugin/internal/process"
 	"github.com/assignkit/assignkit/plugin/internal/server"
 	"github.com/assignkit/assignkit/strategy"
@@ -127,14 +128,7 @@ func (p *FakeProcess) Hang() { <-p.process.Exited() }
 func (p *FakeProcess) Exit(how string) { p.process.Exit(how) }
 
 // Exited reports whether the process has ended.
-func (p *FakeProcess) Exited() bool {
-	select {
-	case <-p.process.Exited():
-		return true
-	default:
-		return false
-	}
-}
+func (p *FakeProcess) Exited() bool { return wait.Closed(p.process.Exited()) }
 
 // Close closes standard input, which makes [server.Serve] exit.
 func (p *FakeProcess) Close() error {

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
-	"slices"
 	"testing"
 
 	"github.com/assignkit/assignkit/internal/pluginfile"
@@ -63,8 +62,7 @@ func InFolder(t testing.TB, dir string) []string {
 	for _, e := range entries {
 		names = append(names, e.Name())
 	}
-	slices.Sort(names)
-	return names
+	return names // ReadDir sorts them
 }
 
 // ShortFolder creates a folder whose path is short enough for sockets, as that

@@ -4,10 +4,6 @@ package private
 
 import "io"
 
-type nothing struct{}
-
-func (nothing) Close() error { return nil }
-
-func hold(string) (io.Closer, error) { return nothing{}, nil }
+func hold(string) (io.Closer, error) { return io.NopCloser(nil), nil }
 
 func sweep(string) {}

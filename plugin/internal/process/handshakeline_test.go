@@ -6,33 +6,26 @@ import (
 )
 
 func TestParseHandshake(t *testing.T) {
-	unixGRPC := handshakeLine{version: 1, network: "unix", address: "/tmp/s", protocol: "grpc"}
-	unixNetRPC := handshakeLine{version: 1, network: "unix", address: "/tmp/s", protocol: "netrpc"}
 	tests := map[string]struct {
-		before    string
-		handshake handshakeLine
+		before  string
+		version int
 	}{
-		"1|1|unix|/tmp/s|grpc|":            {handshake: unixGRPC},
-		"1|1|unix|/tmp/s|grpc":             {handshake: unixGRPC},
-		"1|1|unix|/tmp/s|grpc|QUJD|true":   {handshake: unixGRPC},
-		"1|1|unix|/tmp/s|netrpc|":          {handshake: unixNetRPC},
-		"1|1|unix|/tmp/s":                  {handshake: unixNetRPC},
-		"progress: 11|1|unix|/tmp/s|grpc|": {before: "progress: 1", handshake: unixGRPC},
-		"1|1|1|unix|/tmp/s|grpc|":          {before: "1|", handshake: unixGRPC},
-		"1|2|tcp|127.0.0.1:80|grpc|QUJD": {
-			handshake: handshakeLine{version: 2, network: "tcp", address: "127.0.0.1:80", protocol: "grpc"},
-		},
-		"\xff\x001|1|unix||grpc|\xff": {
-			before:    "\xff\x00",
-			handshake: handshakeLine{version: 1, network: "unix", protocol: "grpc"},
-		},
+		"1|1|unix|/tmp/s|grpc|":            {version: 1},
+		"1|1|unix|/tmp/s|grpc":             {version: 1},
+		"1|1|unix|/tmp/s|grpc|QUJD|true":   {version: 1},
+		"1|1|unix|/tmp/s|netrpc|":          {version: 1},
+		"1|1|unix|/tmp/s":                  {version: 1},
+		"progress: 11|1|unix|/tmp/s|grpc|": {before: "progress: 1", version: 1},
+		"1|1|1|unix|/tmp/s|grpc|":          {before: "1|", version: 1},
+		"1|2|tcp|127.0.0.1:80|grpc|QUJD":   {version: 2},
+		"\xff\x001|1|unix||grpc|\xff":      {before: "\xff\x00", version: 1},
 	}
 
 	for line, want := range tests {
 		before, got, ok := parseHandshake(line)
-		if !ok || before != want.before || got != want.handshake {
+		if !ok || before != want.before || got != want.version {
 			t.Errorf("parseHandshake(%q) = %q, %+v, %t, want %q, %+v, true",
-				line, before, got, ok, want.before, want.handshake)
+				line, before, got, ok, want.before, want.version)
 		}
 	}
 }
@@ -62,8 +55,8 @@ func FuzzParseHandshake(f *testing.F) {
 		if !found || !strings.HasPrefix(rest, "1|") {
 			t.Errorf("parseHandshake(%q) skips %q, want a prefix that ends before \"1|\"", line, before)
 		}
-		if got.version < 0 || strings.Contains(got.address, "|") {
-			t.Errorf("parseHandshake(%q) = %+v, want no negative version and no | in the address", line, got)
+		if got < 0 {
+			t.Errorf("parseHandshake(%q) = %+v, want no negative version", line, got)
 		}
 
 		if skipped, again, ok := parseHandshake(rest); !ok || skipped != "" || again != got {

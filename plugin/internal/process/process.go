@@ -210,11 +210,11 @@ func (p *Process) connect(ctx context.Context) error {
 // explainStartFailure finds the cause of a failed start. go-plugin reports only
 // the symptom.
 func (p *Process) explainStartFailure(ctx context.Context, params *Launch, err error) error {
-	printed := p.runner.printedHandshake()
+	printed := p.runner.printedVersion()
 	switch {
-	case printed != nil && printed.version != pluginfile.ProtocolVersion:
+	case printed != nil && *printed != pluginfile.ProtocolVersion:
 		return fmt.Errorf("it uses plugin protocol version %d, but this host uses version %d: rebuild it with a "+
-			"matching assignkit version, or upgrade the host", printed.version, pluginfile.ProtocolVersion)
+			"matching assignkit version, or upgrade the host", *printed, pluginfile.ProtocolVersion)
 	case p.runner.ID() == "":
 		return explainExecError(params.Path, err)
 	case errors.Is(err, context.DeadlineExceeded):

@@ -19,6 +19,7 @@ import (
 	hcrunner "github.com/hashicorp/go-plugin/runner"
 
 	"github.com/assignkit/assignkit/internal/lazy"
+	"github.com/assignkit/assignkit/internal/wait"
 	"github.com/assignkit/assignkit/plugin/internal/logs"
 )
 
@@ -51,11 +52,11 @@ type runner struct {
 	stderrIn *io.PipeWriter
 
 	mu      sync.Mutex
-	pid     int            // 0 before the start
-	stdin   io.Closer      // closing it asks the plugin to exit
-	killed  bool           // the host has killed the process
-	gone    bool           // exited, so its PID may be reused
-	printed *handshakeLine // nil until the plugin prints its handshake
+	pid     int       // 0 before the start
+	stdin   io.Closer // closing it asks the plugin to exit
+	killed  bool      // the host has killed the process
+	gone    bool      // exited, so its PID may be reused
+	printed *int      // the protocol version; nil until the plugin prints its handshake
 }
 
 var _ hcrunner.Runner = (*runner)(nil)
@@ -159,12 +160,12 @@ func (r *runner) ended() {
 // startFresh starts a newly written executable, and retries if it is busy. A
 // concurrent fork may briefly hold the file open for writing.
 func startFresh(cmd *exec.Cmd) error {
-	for wait := time.Millisecond; ; wait *= 2 {
+	for pause := time.Millisecond; ; pause *= 2 {
 		err := cmd.Start()
-		if !errors.Is(err, syscall.ETXTBSY) || wait > time.Second {
+		if !errors.Is(err, syscall.ETXTBSY) || pause > time.Second {
 			return err
 		}
-		time.Sleep(wait)
+		time.Sleep(pause)
 
 		// An exec.Cmd cannot be reused, even after a failed start.
 		fresh := exec.Command(cmd.Path)
@@ -181,7 +182,7 @@ func startFresh(cmd *exec.Cmd) error {
 // forwardHandshake looks for the handshake at the end of an output line, and
 // forwards it to go-plugin. It reports whether it found the handshake.
 func (r *runner) forwardHandshake(line string) bool {
-	if r.printedHandshake() != nil {
+	if r.printedVersion() != nil {
 		return false
 	}
 	before, printed, ok := parseHandshake(line)
@@ -200,9 +201,9 @@ func (r *runner) forwardHandshake(line string) bool {
 	return true
 }
 
-// printedHandshake returns the handshake, or nil if the plugin has not printed
-// it yet.
-func (r *runner) printedHandshake() *handshakeLine {
+// printedVersion returns the protocol version in the handshake, or nil if the
+// plugin has not printed one.
+func (r *runner) printedVersion() *int {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.printed
@@ -216,11 +217,9 @@ func (r *runner) stop(grace time.Duration) {
 	}
 	r.mu.Unlock()
 
-	timer := time.NewTimer(grace)
-	defer timer.Stop()
 	select {
 	case <-r.exited:
-	case <-timer.C:
+	case <-time.After(grace):
 		r.kill()
 	}
 }
@@ -281,9 +280,7 @@ func (r *runner) awaitExit(ctx context.Context, limit time.Duration) {
 // exitStatus describes the process's exit. It returns "" if the process is
 // still running or the host killed it.
 func (r *runner) exitStatus() string {
-	select {
-	case <-r.exited:
-	default:
+	if !wait.Closed(r.exited) {
 		return ""
 	}
 
@@ -396,8 +393,6 @@ func (p *pipes) closeHostEnds() { closeAll(p.stdinIn, p.stdout, p.stderr) }
 
 func closeAll(files ...*os.File) {
 	for _, f := range files {
-		if f != nil {
-			_ = f.Close()
-		}
+		_ = f.Close() // a nil file only returns an error
 	}
 }

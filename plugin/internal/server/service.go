@@ -165,9 +165,8 @@ const stackSize = 4 << 10
 
 // statusOf converts an assignor's error to a gRPC status.
 func statusOf(err error) error {
-	var panicked *strategy.PanicError
-	switch {
-	case errors.As(err, &panicked):
+	switch panicked, ok := errors.AsType[*strategy.PanicError](err); {
+	case ok:
 		// The assignor recovered the panic itself, as strategy.Choose does.
 		logPanic(panicked.Value, panicked.Stack)
 		return status.Error(codes.Internal, logs.Printable(err.Error(), logs.MessageSize))

@@ -2,6 +2,7 @@ package supervisor
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"fmt"
@@ -89,9 +90,7 @@ func (i *image) check(r *pluginproto.DescribeResponse) error {
 
 	i.describedMu.Lock()
 	defer i.describedMu.Unlock()
-	if i.described == nil {
-		i.described = &described
-	}
+	i.described = cmp.Or(i.described, &described)
 	err := checkDescription(described, *i.described)
 	if err == nil {
 		i.described = &described // the lock file records only part of the policy

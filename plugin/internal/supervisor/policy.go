@@ -14,6 +14,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/assignkit/assignkit/internal/pluginerr"
+	"github.com/assignkit/assignkit/internal/wait"
 	"github.com/assignkit/assignkit/plugin/internal/logs"
 	"github.com/assignkit/assignkit/plugin/internal/wire"
 	pluginproto "github.com/assignkit/assignkit/plugin/proto"
@@ -174,10 +175,7 @@ func (s *Supervisor) awaitBackoff(ctx context.Context) {
 	if deadline, ok := ctx.Deadline(); ok && deadline.Before(until) {
 		return
 	}
-	select {
-	case <-time.After(time.Until(until)):
-	case <-ctx.Done():
-	}
+	wait.Sleep(ctx, time.Until(until))
 }
 
 // maxCached is the number of Assign calls whose constraints are remembered.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/assignkit/assignkit/internal/delay"
 	"github.com/assignkit/assignkit/internal/pluginerr"
+	"github.com/assignkit/assignkit/internal/wait"
 	"github.com/assignkit/assignkit/plugin/internal/logs"
 )
 
@@ -241,16 +242,7 @@ func (s *Supervisor) awaitRestart(img *image) bool {
 	img.restarting = needed
 	left := img.backoff.left(time.Now())
 	s.mu.Unlock()
-	if !needed {
-		return false
-	}
-
-	select {
-	case <-time.After(left):
-		return true
-	case <-s.closed.Done():
-		return false
-	}
+	return needed && wait.Sleep(s.closed, left)
 }
 
 // The minimum and maximum restart delays. A restart is delayed only after two

@@ -18,6 +18,7 @@ import (
 
 	"github.com/assignkit/assignkit/internal/pluginerr"
 	"github.com/assignkit/assignkit/internal/pluginfile"
+	"github.com/assignkit/assignkit/internal/wait"
 	"github.com/assignkit/assignkit/plugin/internal/logs"
 	"github.com/assignkit/assignkit/plugin/internal/private"
 	"github.com/assignkit/assignkit/plugin/internal/process"
@@ -443,13 +444,8 @@ func (s *Supervisor) Close() {
 	s.mu.Unlock()
 
 	// A process that cannot be reaped must not block the host's shutdown.
-	done := make(chan struct{})
-	go func() {
-		s.tasks.Wait()
-		close(done)
-	}()
 	select {
-	case <-done:
+	case <-wait.Done(&s.tasks):
 	case <-time.After(cleanupTimeout):
 		s.log.Error("plugin process did not exit")
 	}
