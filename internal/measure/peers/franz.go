@@ -29,17 +29,13 @@ func franzPeers() []Peer {
 func franzPeer(b kgo.GroupBalancer, racks bool) Peer {
 	return Peer{
 		Library: "franz-go", Assignor: b.ProtocolName(), Cooperative: b.IsCooperative(),
-		Prepare: func(g *strategy.Group) (Call, error) { return prepareFranz(b, g, racks) },
+		Prepare: func(g *strategy.Group) (Call, error) { return prepareFranz(b, g, racks), nil },
 	}
 }
 
 // balanceRacks gives a balancer the racks of members and partition leaders. It
 // uses reflection for two private fields that only a running client sets.
-func balanceRacks(balancer kgo.GroupMemberBalancer, g *strategy.Group) error {
-	b, ok := balancer.(*kgo.ConsumerBalancer)
-	if !ok {
-		return fmt.Errorf("cannot give racks to a %T", balancer)
-	}
+func balanceRacks(b *kgo.ConsumerBalancer, g *strategy.Group) error {
 	for i := range g.Members {
 		_, metadata := b.MemberAt(i)
 		metadata.Rack = kmsg.StringPtr(g.Members[i].Rack)
@@ -58,9 +54,9 @@ func balanceRacks(balancer kgo.GroupMemberBalancer, g *strategy.Group) error {
 	return nil
 }
 
-// prepareFranz encodes and decodes the members' metadata, as franz-go's members
-// and leader do before balancing.
-func prepareFranz(assignor kgo.GroupBalancer, group *strategy.Group, racks bool) (Call, error) {
+// prepareFranz encodes the members' metadata. The call times a leader's work
+// from those bytes to the encoded assignments.
+func prepareFranz(assignor kgo.GroupBalancer, group *strategy.Group, racks bool) Call {
 	members := make([]kmsg.JoinGroupResponseMember, 0, len(group.Members))
 	for i := range group.Members { // already sorted as balancers expect
 		member := &group.Members[i]
@@ -74,38 +70,37 @@ func prepareFranz(assignor kgo.GroupBalancer, group *strategy.Group, racks bool)
 		members = append(members, joined)
 	}
 
-	balancer, _, err := assignor.MemberBalancer(members)
-	if err == nil && racks {
-		err = balanceRacks(balancer, group)
-	}
-	if err != nil {
-		return nil, err
-	}
-
 	topics := make(map[string]int32, len(group.Topics))
 	for i := range group.Topics {
 		topics[group.Topics[i].Name] = group.Topics[i].Partitions
 	}
 
-	// Only the balancing is timed, without the conversions around it.
 	return func(context.Context) (plan, time.Duration, error) {
-		var assignment kgo.IntoSyncAssignment
-		var err error
-		started := time.Now()
-		if fallible, ok := balancer.(kgo.GroupMemberBalancerOrError); ok {
-			assignment, err = fallible.BalanceOrError(topics)
-		} else {
-			assignment = balancer.Balance(topics)
-		}
-		took := time.Since(started)
+		started := cpuTime()
+		memberBalancer, _, err := assignor.MemberBalancer(members)
 		if err != nil {
-			return nil, took, err
+			return nil, 0, err
 		}
+		balancer := memberBalancer.(*kgo.ConsumerBalancer)
+		if racks {
+			if err := balanceRacks(balancer, group); err != nil {
+				return nil, 0, err
+			}
+		}
+		assignment, err := balancer.BalanceOrError(topics)
+		if err != nil {
+			return nil, 0, err
+		}
+		encoded := assignment.IntoSyncAssignment()
+		took := cpuTime() - started
 
-		balanced, ok := assignment.(*kgo.BalancePlan)
-		if !ok {
-			return nil, took, fmt.Errorf("the balancer answers with a %T, which this program cannot read", assignment)
+		p := make(plan, len(encoded))
+		for _, m := range encoded {
+			p[m.MemberID], err = kgo.ParseConsumerSyncAssignment(m.MemberAssignment)
+			if err != nil {
+				return nil, 0, err
+			}
 		}
-		return balanced.AsMemberIDMap(), took, nil
-	}, nil
+		return p, took, nil
+	}
 }

@@ -151,7 +151,8 @@ func (g *grid) repeatIfClose(row gridRow) error {
 }
 
 // summary returns the table's row that compares one peer with ours over all
-// groups. A timeout counts as the time limit, and a skipped group has no time.
+// groups. A group that timed out or was skipped has no time, because the limit
+// is wall time, and says nothing about CPU time.
 func (g *grid) summary(i int) string {
 	var late, better, worse int
 	var ratios []float64
@@ -166,10 +167,7 @@ func (g *grid) summary(i int) string {
 			if peer.Worst.compare(our.Best) > 0 {
 				worse++
 			}
-		case Late:
-			ratios = append(ratios, float64(gridLimits.Time)/float64(our.Fastest))
-			late++
-		case Skipped:
+		case Late, Skipped:
 			late++
 		}
 	}

@@ -88,7 +88,7 @@ func TestGridSummary(t *testing.T) {
 		"close":  {valid(1900*us, Quality{}), strings.Repeat("af", 2+2*closeRounds), "| 0 | 0 | 0 | 1.9 × | 1.9 × |"},
 		"better": {valid(2000*us, Quality{Regret: -1}), "afaf", "| 0 | 2 | 0 | 2.0 × | 2.0 × |"},
 		"worse":  {valid(2000*us, Quality{Voluntary: 1}), "afaf", "| 0 | 0 | 2 | 2.0 × | 2.0 × |"},
-		"late":   {Result{Status: Late}, "affa", "| 2 | 0 | 0 | 2000 × | 2000 × |"},
+		"late":   {Result{Status: Late}, "affa", "| 2 | 0 | 0 | – | – |"},
 		"failed": {Result{Status: Failed}, "afaf", "| 0 | 0 | 0 | – | – |"},
 	} {
 		g, runs := fakeGrid(c.peer)

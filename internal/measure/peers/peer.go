@@ -4,10 +4,13 @@ import (
 	"context"
 	"encoding/binary"
 	"hash/maphash"
+	"log/slog"
 	"maps"
 	"slices"
+	"syscall"
 	"time"
 
+	"github.com/assignkit/assignkit/franzbalancer"
 	"github.com/assignkit/assignkit/strategies/sticky"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -30,9 +33,17 @@ type Peer struct {
 	Prepare func(g *strategy.Group) (Call, error)
 }
 
-// A Call runs the assignor once. The duration excludes converting its input and
-// its result.
+// A Call runs the assignor once, and returns the CPU time that this took. The
+// time excludes converting the result to a plan.
 type Call func(ctx context.Context) (plan, time.Duration, error)
+
+// cpuTime returns the CPU time that the process has used. Unlike the wall
+// clock, it stands still while other programs have the cores.
+func cpuTime() time.Duration {
+	var usage syscall.Rusage
+	_ = syscall.Getrusage(syscall.RUSAGE_SELF, &usage) // fails only for invalid arguments
+	return time.Duration(usage.Utime.Nano() + usage.Stime.Nano())
+}
 
 // String names the peer, as in franz-go/cooperative-sticky.
 func (p Peer) String() string { return p.Library + "/" + p.Assignor }
@@ -67,33 +78,24 @@ const ours = "assignkit"
 
 // ourPeers returns our eager and cooperative sticky assignors, the baselines.
 func ourPeers() []Peer {
-	var list []Peer
-	for _, a := range []strategy.Assignor{sticky.Assignor{}, strategy.Cooperative(sticky.Assignor{})} {
-		list = append(list, Peer{
-			Library: ours, Assignor: a.Name(), Cooperative: strategy.ProtocolOf(a) == strategy.ProtocolCooperative,
-			Prepare: func(g *strategy.Group) (Call, error) {
-				return func(ctx context.Context) (plan, time.Duration, error) { return assignOurs(ctx, a, g) }, nil
-			},
-		})
-	}
-	return list
+	return []Peer{ourPeer(sticky.Assignor{}), ourPeer(strategy.Cooperative(sticky.Assignor{}))}
 }
 
-// assignOurs times one call of an assignkit assignor. The time includes
-// converting topic and member names, as it does for the other libraries.
-func assignOurs(ctx context.Context, a strategy.Assignor, g *strategy.Group) (plan, time.Duration, error) {
-	fresh := *g // a copy has no cached strategy.Table, so building the table is timed too
-	started := time.Now()
-	answer, err := a.Assign(ctx, &fresh)
-	took := time.Since(started)
-	if err != nil {
-		return nil, took, err
+// ourPeer runs an assignor through franzbalancer, so that its time covers the
+// same steps as that of franz-go's balancers, and also the validation.
+func ourPeer(a strategy.Assignor) Peer {
+	return Peer{
+		Library: ours, Assignor: a.Name(), Cooperative: strategy.ProtocolOf(a) == strategy.ProtocolCooperative,
+		Prepare: func(g *strategy.Group) (Call, error) {
+			// A balancer that has seen the group would take the call for the
+			// second round of a rebalance.
+			b, err := franzbalancer.New(a, franzbalancer.Options{Logger: slog.New(slog.DiscardHandler)})
+			if err != nil {
+				return nil, err
+			}
+			return prepareFranz(b, g, false), nil
+		},
 	}
-	p := make(plan, len(answer.Members))
-	for id, list := range answer.Members {
-		p[id] = ownedMap(list)
-	}
-	return p, took, nil
 }
 
 // A plan is an assignment in most libraries' form: partitions by member and

@@ -30,28 +30,25 @@ func BenchmarkPerTopic(b *testing.B) {
 }
 
 func comparePerTopic(b *testing.B, c Case) {
-	a := strategy.Cooperative(sticky.Assignor{PerTopic: true})
+	peers := []Peer{
+		ourPeer(strategy.Cooperative(sticky.Assignor{PerTopic: true})),
+		franzPeer(kgo.CooperativeStickyBalancer(), false),
+	}
 	g, err := c.Shape.Group(b.Context(), c.Phase, sticky.Assignor{PerTopic: true})
 	if err != nil {
 		b.Fatal(err)
 	}
-	our, their := time.Duration(math.MaxInt64), time.Duration(math.MaxInt64)
+	fastest := []time.Duration{math.MaxInt64, math.MaxInt64}
 	for b.Loop() {
-		_, took, err := assignOurs(b.Context(), a, g)
-		if err != nil {
-			b.Fatal(err)
+		for i := range peers {
+			e := examination{peer: &peers[i], limits: gridLimits}
+			_, took, err := e.call(b.Context(), g)
+			if err != nil {
+				b.Fatal(err)
+			}
+			fastest[i] = min(fastest[i], took)
 		}
-		our = min(our, took)
-		call, err := prepareFranz(kgo.CooperativeStickyBalancer(), g, false)
-		if err != nil {
-			b.Fatal(err)
-		}
-		_, took, err = call(b.Context())
-		if err != nil {
-			b.Fatal(err)
-		}
-		their = min(their, took)
 	}
-	b.ReportMetric(float64(our), "ns/op")
-	b.ReportMetric(float64(our)/float64(their), "x-franz-go")
+	b.ReportMetric(float64(fastest[0]), "ns/op")
+	b.ReportMetric(float64(fastest[0])/float64(fastest[1]), "x-franz-go")
 }

@@ -46,9 +46,9 @@ func prepareSarama(create func() sarama.BalanceStrategy, g *strategy.Group) (Cal
 	}
 	leader := create()
 	return func(context.Context) (plan, time.Duration, error) {
-		started := time.Now()
+		started := cpuTime()
 		answer, err := leader.Plan(members, topics)
-		return plan(answer), time.Since(started), err
+		return plan(answer), cpuTime() - started, err
 	}, nil
 }
 

@@ -4,6 +4,7 @@ import java.io.DataInputStream;
 import java.io.DataOutputStream;
 import java.io.EOFException;
 import java.io.IOException;
+import java.lang.management.ManagementFactory;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -294,9 +295,10 @@ public final class AssignDriver {
         try {
             Prepared prepared = name.startsWith("server-") ? server(name) : client(name);
             System.gc(); // keeps earlier garbage out of the timed call
-            long started = System.nanoTime();
+            var threads = ManagementFactory.getThreadMXBean();
+            long started = threads.getCurrentThreadCpuTime();
             prepared.run();
-            took = System.nanoTime() - started;
+            took = threads.getCurrentThreadCpuTime() - started;
             answer = prepared.answer();
         } catch (Throwable e) {
             String text = e.toString();
