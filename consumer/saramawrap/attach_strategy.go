@@ -59,6 +59,8 @@ type sharedJoin struct {
 	mixed    bool // the members have sent different data in one rebalance
 }
 
+func (j *sharedJoin) mayBeOutdated() bool { return j.repeated || j.mixed }
+
 func topicsKey(topics []string) string {
 	return strings.Join(slices.Sorted(slices.Values(topics)), " ")
 }
@@ -181,17 +183,22 @@ func (s *sharedStrategy) Plan(
 	return plan, err
 }
 
-// withLatestData returns a copy of members in which the attachment's own
-// members have new user data, if they have repeated old data. A leader repeats
-// it too, but its join always causes a rebalance. A sticky assignor would then
-// start from an outdated assignment.
+// withLatestData returns the members with new user data for the attachment's
+// own, if those have repeated old data. A leader repeats it too, but its join
+// always causes a rebalance. A sticky assignor would then start from an outdated
+// assignment.
 func (s *sharedStrategy) withLatestData(
 	members map[string]sarama.ConsumerGroupMemberMetadata,
 ) map[string]sarama.ConsumerGroupMemberMetadata {
+	// Looking up every member's topics would be most of a large group's plan.
+	if !slices.ContainsFunc(slices.Collect(maps.Values(s.joins)), (*sharedJoin).mayBeOutdated) {
+		return members
+	}
+
 	members = maps.Clone(members)
 	for id, m := range members {
 		last := s.joins[topicsKey(m.Topics)]
-		if last == nil || !last.repeated && !last.mixed {
+		if last == nil || !last.mayBeOutdated() {
 			continue
 		}
 
