@@ -1,5 +1,7 @@
 package balance
 
+import "cmp"
+
 // DefaultBudget is the number of solver steps allowed if Options.Budget is 0.
 // That many steps take about a tenth of a second.
 const DefaultBudget = 100_000_000
@@ -43,13 +45,10 @@ type meter struct {
 }
 
 func newMeter(budget int64) *meter {
-	switch {
-	case budget == 0:
-		budget = DefaultBudget
-	case budget < 0:
+	if budget < 0 {
 		budget = unlimited
 	}
-	return &meter{left: budget}
+	return &meter{left: cmp.Or(budget, DefaultBudget)}
 }
 
 // spend charges work to the budget. The unit is about a nanosecond, so the

@@ -81,10 +81,7 @@ func sortedTopics(p *Problem) []int32 {
 	topics := p.memory.int32s(len(p.Partitions))[:0]
 	degree := p.memory.int32s(len(p.Partitions))
 	for t, partitions := range p.Partitions {
-		degree[t] = int32(p.Members)
-		if p.Start != nil {
-			degree[t] = p.Start[t+1] - p.Start[t]
-		}
+		degree[t] = p.Degree(t)
 		if partitions > 0 && degree[t] > 0 {
 			topics = append(topics, int32(t))
 		}

@@ -39,10 +39,7 @@ func (p *Problem) equal(all []int32) (members, topics []int32, ok bool) {
 func quotas(members, owned []int32, total int64, quota []int32) (low, high int32) {
 	low = int32(total / int64(len(members)))
 	rest := total % int64(len(members))
-	high = low
-	if rest > 0 {
-		high++
-	}
+	high = low + int32(min(rest, 1))
 
 	for _, m := range members {
 		quota[m] = low
@@ -151,10 +148,7 @@ func raiseLowest(members, quota []int32, units int64) {
 func hostQuotas(members, owned, host []int32, total int64, quota []int32) (low, high int32) {
 	low = int32(total / int64(len(members)))
 	rest := total % int64(len(members))
-	high = low
-	if rest > 0 {
-		high++
-	}
+	high = low + int32(min(rest, 1))
 
 	groups := hostGroups(members, host)
 	savers := make([]int32, len(groups)) // per host, the members for which a leftover saves a move

@@ -24,13 +24,8 @@ func (h *memberHeap) before(a, b int32) bool {
 func (h *memberHeap) Len() int           { return len(h.list) }
 func (h *memberHeap) Less(i, j int) bool { return h.before(h.list[i], h.list[j]) }
 func (h *memberHeap) Swap(i, j int)      { h.list[i], h.list[j] = h.list[j], h.list[i] }
-func (h *memberHeap) Push(member any)    { h.list = append(h.list, member.(int32)) }
-
-func (h *memberHeap) Pop() any {
-	last := h.list[len(h.list)-1]
-	h.list = h.list[:len(h.list)-1]
-	return last
-}
+func (h *memberHeap) Push(any)           { panic("balance: the heap does not grow") }
+func (h *memberHeap) Pop() any           { panic("balance: the heap does not shrink") }
 
 // open fills the heap with the subscribers of a class. It includes draining
 // members only if there are no others.
@@ -101,16 +96,8 @@ func (n *network) finishGreedily() {
 
 	// The second assignment is better balanced, so it replaces the flow.
 	for class := range n.classN {
-		for i := n.rowStart[class]; i < n.rowStart[class+1]; i++ {
-			word := &n.row[i]
-			for rest := word.row; rest != 0; rest &= rest - 1 {
-				offset := lowest(rest)
-				pair := word.pair(offset)
-				n.add(class, word.place*64+offset, word, pair, held[pair]-n.held[pair])
-			}
-		}
+		n.setHeld(class, held)
 	}
-	copy(n.load, cheapest.load)
 }
 
 // lessBalanced reports whether loads a are worse than loads b. It compares the

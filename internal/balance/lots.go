@@ -191,13 +191,13 @@ func (b *exchangeBuilder) weigh() bool {
 		multiple := int64(1)
 		for m := range problem.Members {
 			// Capacities are below 1<<20, so the product stays below 1<<60.
-			if capacity := b.capacity(m); multiple < 1<<40 {
-				multiple = multiple / gcd(multiple, capacity) * capacity
+			if capacity := int64(problem.CapacityOf(m)); multiple < 1<<40 {
+				multiple = multiple / GCD(multiple, capacity) * capacity
 			}
 		}
 		if multiple < 1<<20 {
 			for m := range problem.Members {
-				perLoad = append(perLoad, multiple/b.capacity(m))
+				perLoad = append(perLoad, multiple/int64(problem.CapacityOf(m)))
 			}
 			// Passing through the sink changes the loads of two members.
 			moves *= 2*2*(2*total+1)*float64(multiple) + 1
@@ -227,15 +227,8 @@ func (b *exchangeBuilder) weigh() bool {
 	return true
 }
 
-// capacity returns member m's capacity. A draining member counts as 1.
-func (b *exchangeBuilder) capacity(m int) int64 {
-	if b.problem.Capacity == nil {
-		return 1
-	}
-	return int64(max(1, b.problem.Capacity[m]))
-}
-
-func gcd(a, b int64) int64 {
+// GCD returns the greatest common divisor of a and b.
+func GCD[T int32 | int64](a, b T) T {
 	for b != 0 {
 		a, b = b, a%b
 	}

@@ -266,18 +266,7 @@ func (n *network) save(classes []int32) {
 // it had minimized moves.
 func (n *network) restore(classes []int32) {
 	for _, class := range classes {
-		for i := n.rowStart[class]; i < n.rowStart[class+1]; i++ {
-			word := &n.row[i]
-			for rest := word.row; rest != 0; rest &= rest - 1 {
-				offset := lowest(rest)
-				member := word.place*64 + offset
-				pair := word.pair(offset)
-				if change := n.saved[pair] - n.held[pair]; change != 0 {
-					n.add(class, member, word, pair, change)
-					n.load[member] += change
-				}
-			}
-		}
+		n.setHeld(class, n.saved)
 		n.left[class] = 0 // the saved flow was complete
 	}
 	n.stopped = Moves

@@ -385,6 +385,23 @@ func (n *network) add(class, member int32, word *classWord, pair, change int32) 
 	}
 }
 
+// setHeld gives a class's subscribers the counts in held, which is indexed like
+// network.held, and updates their loads.
+func (n *network) setHeld(class int32, held []int32) {
+	for i := n.rowStart[class]; i < n.rowStart[class+1]; i++ {
+		word := &n.row[i]
+		for rest := word.row; rest != 0; rest &= rest - 1 {
+			offset := lowest(rest)
+			member := word.place*64 + offset
+			pair := word.pair(offset)
+			if change := held[pair] - n.held[pair]; change != 0 {
+				n.add(class, member, word, pair, change)
+				n.load[member] += change
+			}
+		}
+	}
+}
+
 // voluntary counts the partitions taken from owners that still subscribe to
 // them.
 func (n *network) voluntary() (count int64) {

@@ -117,10 +117,7 @@ func (r *router) span(side int32) int32 {
 
 // pass sends units along one direction of an arc.
 func (r *router) pass(side, units int32) {
-	if isReverse(side) {
-		units = -units
-	}
-	r.arcs[side>>1].flow += units
+	r.arcs[side>>1].flow += direction(side) * units
 	r.update(side >> 1)
 	r.work.spend(passWork)
 }

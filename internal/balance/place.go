@@ -66,9 +66,7 @@ func (p *Problem) misses(partition, member int32) bool {
 func (s *placement) unassigned(all []int32) {
 	for t := range s.problem.Partitions {
 		if len(s.problem.subscribers(int32(t), all)) == 0 {
-			for i := s.bases[t]; i < s.bases[t+1]; i++ {
-				s.owner[i] = None
-			}
+			fill(s.owner[s.bases[t]:s.bases[t+1]], None)
 		}
 	}
 }

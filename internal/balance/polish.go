@@ -1,5 +1,7 @@
 package balance
 
+import "slices"
+
 // polishWork is the work budget of a polisher. Polishing often makes the
 // slower, exact optimization unnecessary.
 const polishWork = 300_000
@@ -258,12 +260,7 @@ func (p *polisher) pass(partition, to int32) {
 
 	// The last partition in the giver's list fills the gap.
 	list := p.lists[from]
-	for index, held := range list {
-		if held == partition {
-			list[index] = list[len(list)-1]
-			p.lists[from] = list[:len(list)-1]
-			break
-		}
-	}
+	list[slices.Index(list, partition)] = list[len(list)-1]
+	p.lists[from] = list[:len(list)-1]
 	p.lists[to] = append(p.lists[to], partition)
 }

@@ -50,6 +50,32 @@ func (p *Problem) Base(t int) int {
 	return base
 }
 
+// Degree returns the number of members that subscribe to a topic.
+func (p *Problem) Degree(topic int) int32 {
+	if p.Start == nil {
+		return int32(p.Members)
+	}
+	return p.Start[topic+1] - p.Start[topic]
+}
+
+// OwnerOf returns the previous owner of partition i, or None if that owner is
+// not a member.
+func (p *Problem) OwnerOf(i int32) int32 {
+	if p.Owner == nil || p.Owner[i] < 0 || int(p.Owner[i]) >= p.Members {
+		return None
+	}
+	return p.Owner[i]
+}
+
+// CapacityOf returns a member's capacity, or 1 if the member is draining.
+// Draining members compete only with each other, as equals.
+func (p *Problem) CapacityOf(member int) int32 {
+	if p.Capacity == nil {
+		return 1
+	}
+	return max(1, p.Capacity[member])
+}
+
 // Options limit what Solve may do.
 type Options struct {
 	// Tolerance is the number of partitions by which a member's load may lie
@@ -236,6 +262,15 @@ func (m *memory) numbers(n int) []int32 {
 	list := m.int32s(n)
 	for i := range list {
 		list[i] = int32(i)
+	}
+	return list
+}
+
+// UpTo returns the integers from 0 to n-1.
+func UpTo[T int | int32](n int) []T {
+	list := make([]T, n)
+	for i := range list {
+		list[i] = T(i)
 	}
 	return list
 }

@@ -154,7 +154,7 @@ func (x *exchange) scan(node int32, work *meter) {
 
 		// An arc that lowers one of the node's ancestors closes a negative
 		// cycle. Cancelling it queues this node again, so the scan can stop.
-		closes := x.hasManyLinks(edge.to) && x.hasAncestor(node, edge.to, work)
+		closes := x.hasManyLinks(edge.to) && x.climb(node, edge.to, work) == edge.to
 		x.parent[edge.to], x.up[edge.to] = edge.side, node
 		if closes {
 			x.cancelCycle(edge.to, work)
@@ -173,32 +173,20 @@ func (x *exchange) scan(node int32, work *meter) {
 // the sweep method finds a cycle.
 func (x *exchange) hasManyLinks(v int32) bool { return x.start[v+1]-x.start[v] > 8 }
 
-// nearRoot reports whether a node reaches a root within maxWalk steps without
-// passing the node to avoid.
-func (x *exchange) nearRoot(node, avoid int32, work *meter) bool {
-	steps := 0
-	for node != avoid && node >= 0 && steps < maxWalk {
-		node = x.up[node]
-		steps++
-	}
-	work.spend(steps)
-	return node < 0
-}
-
 // maxWalk limits how many parents a cycle check follows. Most cycles are much
 // shorter, and the sweep method finds the longer cycles.
 const maxWalk = 12
 
-// hasAncestor reports whether ancestor is the node itself, or at most maxWalk
-// steps above it.
-func (x *exchange) hasAncestor(node, ancestor int32, work *meter) bool {
+// climb follows at most maxWalk parents from a node, and returns where it
+// stopped. It stops early at the target, and returns -1 after passing a root.
+func (x *exchange) climb(node, target int32, work *meter) int32 {
 	steps := 0
-	for node != ancestor && node >= 0 && steps < maxWalk {
+	for node != target && node >= 0 && steps < maxWalk {
 		node = x.up[node]
 		steps++
 	}
 	work.spend(steps)
-	return node == ancestor
+	return node
 }
 
 // sweep cancels the cycles of parent arcs that the scan method missed.
@@ -253,7 +241,7 @@ func (x *exchange) attach(node int32, work *meter) {
 	here := x.potential[node]
 	for _, edge := range links {
 		back := edge.side ^ 1
-		if x.potential[edge.to]+x.costs[back] == here && x.nearRoot(edge.to, node, work) {
+		if x.potential[edge.to]+x.costs[back] == here && x.climb(edge.to, node, work) < 0 {
 			x.parent[node], x.up[node] = back, edge.to
 			return
 		}

@@ -77,12 +77,8 @@ func (s *placement) subscriptions() int {
 	problem := s.problem
 	count := 0
 	for t, partitions := range problem.Partitions {
-		switch {
-		case partitions == 0:
-		case problem.Start == nil:
-			count += problem.Members
-		default:
-			count += int(problem.Start[t+1] - problem.Start[t])
+		if partitions > 0 {
+			count += int(problem.Degree(t))
 		}
 	}
 	return count

@@ -233,12 +233,7 @@ func (s *placement) keepsAll(topics, members []int32) bool {
 	if s.problem.Owner == nil || len(topics) == 0 {
 		return false
 	}
-	for _, m := range members {
-		if s.owned[m] != s.quota[m] {
-			return false
-		}
-	}
-	return true
+	return !slices.ContainsFunc(members, func(m int32) bool { return s.owned[m] != s.quota[m] })
 }
 
 // equal places all partitions of a group whose members have the same

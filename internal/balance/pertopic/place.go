@@ -59,7 +59,7 @@ func (p *pool) count(counts []int32) {
 // rest to the members in order. It leaves all counts at 0.
 func (s *solver) placeInOrder(pool *pool, counts, owner []int32) {
 	for _, partition := range pool.Partitions {
-		if m := s.owner(partition); m != balance.None && counts[m] > 0 {
+		if m := s.problem.OwnerOf(partition); m != balance.None && counts[m] > 0 {
 			owner[partition] = m
 			counts[m]--
 		}
@@ -96,7 +96,7 @@ func (s *solver) placeByRack(pool *pool, counts, owner []int32) (balance.Stage, 
 
 	// The smaller problem numbers its members by their positions in members.
 	for _, partition := range pool.Partitions {
-		position, found := slices.BinarySearch(members, s.owner(partition))
+		position, found := slices.BinarySearch(members, s.problem.OwnerOf(partition))
 		if !found {
 			position = balance.None
 		}

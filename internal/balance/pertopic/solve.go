@@ -30,10 +30,7 @@ type Pool struct {
 // share memory.
 func Topics(problem *balance.Problem) []Pool {
 	// Ranges of partitions and the list of all members are slices of 0, 1, 2...
-	numbers := make([]int32, max(problem.Base(len(problem.Partitions)), problem.Members))
-	for i := range numbers {
-		numbers[i] = int32(i)
-	}
+	numbers := balance.UpTo[int32](max(problem.Base(len(problem.Partitions)), problem.Members))
 
 	pools := make([]Pool, len(problem.Partitions))
 	base := int32(0)
@@ -128,10 +125,7 @@ type extra struct{ pool, position int32 }
 func newSolver(problem *balance.Problem, pools []Pool) *solver {
 	s := &solver{problem: problem, pools: make([]pool, 0, len(pools)), members: make([]member, problem.Members)}
 	for m := range s.members {
-		s.members[m].capacity = 1
-		if problem.Capacity != nil {
-			s.members[m].capacity = max(1, problem.Capacity[m])
-		}
+		s.members[m].capacity = problem.CapacityOf(m)
 	}
 
 	for _, given := range pools {
@@ -158,14 +152,6 @@ func Readers(p *balance.Problem, members []int32) []int32 {
 	return staying
 }
 
-// owner returns the present owner of partition i, or None.
-func (s *solver) owner(i int32) int32 {
-	if s.problem.Owner == nil || s.problem.Owner[i] < 0 || int(s.problem.Owner[i]) >= len(s.members) {
-		return balance.None
-	}
-	return s.problem.Owner[i]
-}
-
 // deal gives the members their floors, and hands out the extras with the fewest
 // moves, whatever the totals.
 func (s *solver) deal() {
@@ -176,7 +162,7 @@ func (s *solver) deal() {
 
 		// A member's surplus is what it owns of the pool beyond its floor.
 		for _, i := range pool.Partitions {
-			if m := s.owner(i); m != balance.None {
+			if m := s.problem.OwnerOf(i); m != balance.None {
 				surplus[m]++
 			}
 		}

@@ -3,6 +3,7 @@ package weighted
 import (
 	"math"
 	"math/bits"
+	"slices"
 	"sort"
 )
 
@@ -19,10 +20,7 @@ func (s *solver) chain(giver int32, ceiling float64) bool {
 		return false
 	}
 
-	via := make([]hop, s.p.Members) // per member, the item that it would receive
-	for m := range via {
-		via[m].item = None
-	}
+	via := slices.Repeat([]hop{{item: None}}, s.p.Members) // per member, the item that it would receive
 	seen := make([]bool, s.classes.len())
 	unseen := s.classes.len()
 

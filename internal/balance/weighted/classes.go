@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"math/bits"
 	"slices"
+
+	"github.com/assignkit/assignkit/internal/balance"
 )
 
 // classes holds the distinct sets of eligible members, each as a row of bits.
@@ -139,10 +141,7 @@ func (c *classes) of(problem *Problem) []int32 {
 // order renumbers the classes, heaviest first, and returns the new number of
 // each class. Water-filling visits the classes in that order.
 func (c *classes) order(weight []float64) []int32 {
-	old := make([]int32, c.len())
-	for k := range old {
-		old[k] = int32(k)
-	}
+	old := balance.UpTo[int32](c.len())
 	slices.SortFunc(old, func(a, b int32) int { return cmp.Or(cmp.Compare(weight[b], weight[a]), cmp.Compare(a, b)) })
 
 	rows := make([]uint64, 0, len(c.rows))
@@ -219,4 +218,13 @@ func (c *classes) has(k, m int32) bool {
 // allows reports whether m is eligible for class k, even if m is draining.
 func (c *classes) allows(k, m int32) bool {
 	return hasBit(c.row(k), int(m))
+}
+
+// classify returns the problem's closed classes, and the class of each
+// partition. See [classes.close] for the arguments.
+func (p *Problem) classify(capacity []int32, leaving []bool) (_ *classes, classOf []int32) {
+	classes := newClasses(p.Words())
+	classOf = classes.of(p)
+	classes.close(capacity, leaving)
+	return classes, classOf
 }

@@ -16,7 +16,8 @@ type Constraints struct {
 // Constrain evaluates c into p's Eligible, Together and Limits.
 func (p *Problem) Constrain(c Constraints) {
 	if c.Eligible != nil {
-		p.Eligible = p.eligibleRows(c.Eligible)
+		rows := p.eligibleRows(c.Eligible)
+		p.SetEligible(rows)
 	}
 	if c.Together != nil {
 		p.Together = p.unitKeys(c.Together)
@@ -34,11 +35,7 @@ func (p *Problem) Constrain(c Constraints) {
 func (p *Problem) SetEligible(rows []uint64) {
 	var excluded int64
 	for topic, partitions := range p.Partitions {
-		subscribers := int64(p.Members)
-		if p.Start != nil {
-			subscribers = int64(p.Start[topic+1] - p.Start[topic])
-		}
-		excluded += int64(partitions) * subscribers
+		excluded += int64(partitions) * int64(p.Degree(topic))
 	}
 	for _, word := range rows {
 		excluded -= int64(bits.OnesCount64(word))
@@ -51,28 +48,22 @@ func (p *Problem) SetEligible(rows []uint64) {
 }
 
 // eligibleRows builds [Problem.Eligible], calling eligible only for
-// subscribers. It returns nil if every subscriber is eligible.
+// subscribers.
 func (p *Problem) eligibleRows(eligible func(member, partition int) bool) []uint64 {
 	unconstrained := Problem{Problem: p.Problem}
 	subscribers := unconstrained.Candidates()
 
 	words := p.Words()
 	rows := make([]uint64, len(subscribers)*words)
-	excludes := false
 	for partition, members := range subscribers {
 		row := rows[partition*words:]
 		for _, m := range members {
 			if eligible(int(m), partition) {
 				setBit(row, int(m))
-			} else {
-				excludes = true
 			}
 		}
 	}
 
-	if !excludes {
-		return nil
-	}
 	return rows
 }
 
@@ -99,9 +90,7 @@ func (p *Problem) unitKeys(together func(partition int) string) []int32 {
 // Candidates returns each partition's eligible subscribers, in ascending order.
 // The lists share memory.
 func (p *Problem) Candidates() [][]int32 {
-	classes := newClasses(p.Words())
-	classOf := classes.of(p)
-	classes.close(nil, nil)
+	classes, classOf := p.classify(nil, nil)
 
 	lists := make([][]int32, len(classOf))
 	for i, class := range classOf {

@@ -199,7 +199,7 @@ func (p *Problem) evenResult(even balance.Result, units []Unit) Result {
 	// and after the whole rebalance.
 	before := make([]int64, p.Members)
 	for i, to := range even.Owner {
-		if from := p.owner(int32(i)); from != None {
+		if from := p.OwnerOf(int32(i)); from != None {
 			before[from] += p.weight(int32(i))
 		}
 		if to != None {
@@ -211,7 +211,7 @@ func (p *Problem) evenResult(even balance.Result, units []Unit) Result {
 	homes := p.partitionHomes(units)
 	for i, to := range even.Owner {
 		partition := int32(i)
-		from := p.owner(partition)
+		from := p.OwnerOf(partition)
 		if to == None {
 			result.Unassigned = append(result.Unassigned, Unassigned{partition, Ineligible})
 			continue
@@ -254,11 +254,9 @@ func (p *Problem) partitionHomes(units []Unit) []int32 {
 		return homes
 	}
 
-	classes := newClasses(p.Words())
-	classOf := classes.of(p)
-	classes.close(p.shares(), p.leaving)
+	classes, classOf := p.classify(p.shares(), p.leaving)
 	for i, class := range classOf {
-		if from := p.owner(int32(i)); from != None && classes.has(class, from) {
+		if from := p.OwnerOf(int32(i)); from != None && classes.has(class, from) {
 			homes[i] = from
 		}
 	}

@@ -132,7 +132,7 @@ func (s *solver) findHomes() {
 		item.home = None
 		parts := s.partitions(item)
 		for position, partition := range parts {
-			owner := s.p.owner(partition)
+			owner := s.p.OwnerOf(partition)
 			if owner == None || owner == item.home || !s.classes.has(item.class, owner) {
 				continue
 			}
@@ -141,7 +141,7 @@ func (s *solver) findHomes() {
 			// give less, and so change nothing.
 			weight, own := int64(0), int32(0)
 			for _, other := range parts[position:] {
-				if s.p.owner(other) == owner {
+				if s.p.OwnerOf(other) == owner {
 					weight += s.p.weight(other)
 					own++
 				}

@@ -82,11 +82,11 @@ func (c *comparison) excess(optimal []int32) (excess float64, ofHosts bool) {
 	if excess > roundingError {
 		return excess, false
 	}
-	if c.hosts == nil {
+	if c.problem.Host == nil {
 		return 0, false
 	}
 
-	excess = balance.HostSquares(c.hosts, c.counts)/balance.HostSquares(c.hosts, optimal) - 1
+	excess = balance.HostSquares(c.problem.Host, c.counts)/balance.HostSquares(c.problem.Host, optimal) - 1
 	if excess > roundingError {
 		return excess, true
 	}
@@ -119,7 +119,7 @@ func (p *Problem) evictions(units []Unit) (evicted int, whole bool) {
 	// partition without an eligible member is in no unit, so it remains
 	// counted.
 	for i := range p.Owner {
-		if p.owner(int32(i)) != None {
+		if p.OwnerOf(int32(i)) != None {
 			evicted++
 		}
 	}
@@ -127,10 +127,10 @@ func (p *Problem) evictions(units []Unit) (evicted int, whole bool) {
 	whole = true
 	for _, unit := range units {
 		for _, partition := range unit.Partitions {
-			if unit.Admits(p.owner(partition)) {
+			if unit.Admits(p.OwnerOf(partition)) {
 				evicted--
 			}
-			whole = whole && (unit.Home == None || unit.Home == p.owner(partition))
+			whole = whole && (unit.Home == None || unit.Home == p.OwnerOf(partition))
 		}
 	}
 	return evicted, whole
@@ -140,8 +140,6 @@ func (p *Problem) evictions(units []Unit) (evicted int, whole bool) {
 type comparison struct {
 	problem *balance.Problem // with a partition for each unit
 	size    int32            // partitions per unit
-	shares  []int32
-	hosts   []int32
 	limits  []int32
 	units   []Unit
 	owner   []int32 // per partition
@@ -155,8 +153,8 @@ type comparison struct {
 func newComparison(problem *Problem, units []Unit, owner []int32) *comparison {
 	c := &comparison{
 		problem: problem.unitProblem(units),
-		size:    int32(len(units[0].Partitions)), shares: problem.shares(), hosts: problem.Host,
-		units: units, owner: owner, counts: make([]int32, problem.Members),
+		size:    int32(len(units[0].Partitions)),
+		units:   units, owner: owner, counts: make([]int32, problem.Members),
 	}
 	c.limits, _ = problem.limits() // math.MaxInt32 where there is none
 
@@ -180,26 +178,19 @@ func (c *comparison) withinLimits(counts []int32) bool {
 	return true
 }
 
-// capacity returns a member's capacity, or 1 if it is draining. Draining
-// members compete only with each other, as equals.
-func (c *comparison) capacity(m int) float64 {
-	if c.shares == nil {
-		return 1
-	}
-	return float64(max(1, c.shares[m]))
-}
-
 // squares returns Σ count²/capacity.
 func (c *comparison) squares(counts []int32) (sum float64) {
 	for m, n := range counts {
-		sum += float64(n) * float64(n) / c.capacity(m)
+		sum += float64(n) * float64(n) / float64(c.problem.CapacityOf(m))
 	}
 	return sum
 }
 
 // marginal returns what member m's nth unit adds to the sum of squares: n² -
 // (n-1)² = 2n-1, divided by the capacity.
-func (c *comparison) marginal(m int, n int32) float64 { return float64(2*n-1) / c.capacity(m) }
+func (c *comparison) marginal(m int, n int32) float64 {
+	return float64(2*n-1) / float64(c.problem.CapacityOf(m))
+}
 
 // improvable reports whether a chain of moves would place an unowned unit or
 // lower the sum of squares. The sum is convex, so it is minimal if none does.
@@ -219,10 +210,7 @@ func (c *comparison) improvable() bool {
 	// Try the givers that save most first. A member that is too costly for one
 	// giver is then too costly for all later ones, so the searches can share
 	// reached.
-	givers := make([]int, len(c.counts))
-	for m := range givers {
-		givers[m] = m
-	}
+	givers := balance.UpTo[int](len(c.counts))
 	saving := func(m int) float64 { return c.marginal(m, c.counts[m]) }
 	slices.SortFunc(givers, func(a, b int) int { return cmp.Compare(saving(b), saving(a)) })
 

@@ -233,7 +233,7 @@ func checkMoves(p *Problem, o Options, r Result, fail func(string, ...any)) {
 		}
 	}
 	for i, to := range r.Owner {
-		from := p.owner(int32(i))
+		from := p.OwnerOf(int32(i))
 		if to == from || to == None {
 			continue
 		}
@@ -293,7 +293,7 @@ func (p *Problem) best() (ratio float64, moved int64) {
 			}
 			gone := int64(0)
 			for _, i := range u.parts {
-				if from := p.owner(int32(i)); from != None && int(from) != m && u.live[from] {
+				if from := p.OwnerOf(int32(i)); from != None && int(from) != m && u.live[from] {
 					gone += p.weight(int32(i))
 				}
 			}

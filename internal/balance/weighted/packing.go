@@ -201,7 +201,7 @@ func (r *repacker) drainCost(i, member int32) (cost int64) {
 	item := &s.item[i]
 
 	// An item without an origin has no moveCost, so its move is counted here.
-	if s.ownerDrains(i) && r.origin[i] == None && member != s.p.owner(s.parts[item.first]) {
+	if s.ownerDrains(i) && r.origin[i] == None && member != s.p.OwnerOf(s.parts[item.first]) {
 		cost = int64(item.size)
 	}
 

@@ -22,9 +22,7 @@ func RanOut(stopped string) bool {
 // pools returns the sets of partitions of one topic that have the same eligible
 // members and the same number in Spread. Options.PerTopic spreads each evenly.
 func (p *Problem) pools() []pertopic.Pool {
-	classes := newClasses(p.Words())
-	classOf := classes.of(p)
-	classes.close(nil, nil)
+	classes, classOf := p.classify(nil, nil)
 
 	pools := pertopic.Topics(&p.Problem)
 	if p.Eligible != nil {
@@ -98,7 +96,7 @@ func OptimumPerTopic(problem *Problem, owner []int32) (Optimal, error) {
 
 	optimal := Optimal{Known: true, MovesKnown: true}
 	for i, m := range best.Owner {
-		if was := problem.owner(int32(i)); was != None && was != m {
+		if was := problem.OwnerOf(int32(i)); was != None && was != m {
 			optimal.Moves++
 		}
 	}
@@ -141,11 +139,7 @@ func (p *Problem) squares(pools []pertopic.Pool, owner []int32) (sum float64) {
 		}
 
 		for member, count := range counts {
-			capacity := int32(1)
-			if p.Capacity != nil {
-				capacity = max(1, p.Capacity[member])
-			}
-			sum += float64(count) * float64(count) / float64(capacity)
+			sum += float64(count) * float64(count) / float64(p.CapacityOf(member))
 		}
 		clear(counts)
 	}

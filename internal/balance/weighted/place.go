@@ -86,7 +86,7 @@ func (s *solver) place() {
 // eligible for it.
 func (s *solver) ownerDrains(i int32) bool {
 	item := &s.item[i]
-	previous := s.p.owner(s.parts[item.first])
+	previous := s.p.OwnerOf(s.parts[item.first])
 	return previous != None && s.drains[previous] && s.classes.allows(item.class, previous)
 }
 
@@ -111,10 +111,7 @@ func (s *solver) placeLate() {
 		return
 	}
 
-	for i := int32(len(s.item)) - 1; i >= 0; i-- {
-		if s.item[i].owner != None || len(s.classes.list(s.item[i].class)) == 0 {
-			continue
-		}
+	for _, i := range s.unassigned() {
 		if member := s.choose(i); member != None {
 			s.applyMove(Placed, i, member)
 		} else {
@@ -172,7 +169,7 @@ func (s *solver) lastResort(i int32) {
 
 	best := int32(None)
 	for _, member := range s.p.staying(members) {
-		if member == s.p.owner(s.parts[item.first]) {
+		if member == s.p.OwnerOf(s.parts[item.first]) {
 			best = member
 			break
 		}

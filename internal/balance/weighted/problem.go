@@ -1,6 +1,7 @@
 package weighted
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"math"
@@ -354,10 +355,7 @@ func (p *Problem) limits() (list []int32, limited bool) {
 		return p.Limits, true
 	}
 
-	each := p.Limit
-	if each == 0 {
-		each = math.MaxInt32
-	}
+	each := cmp.Or(p.Limit, math.MaxInt32)
 	return slices.Repeat([]int32{each}, p.Members), each < math.MaxInt32
 }
 
@@ -382,19 +380,5 @@ func (p *Problem) shares() []int32 {
 
 // uniform reports whether all partitions weigh the same.
 func (p *Problem) uniform() bool {
-	for _, w := range p.Weight {
-		if w != p.Weight[0] {
-			return false
-		}
-	}
-	return true
-}
-
-// owner returns the previous owner of partition i, or None if it is not a
-// member.
-func (p *Problem) owner(i int32) int32 {
-	if p.Owner == nil || p.Owner[i] < 0 || int(p.Owner[i]) >= p.Members {
-		return None
-	}
-	return p.Owner[i]
+	return !slices.ContainsFunc(p.Weight, func(w int64) bool { return w != p.Weight[0] })
 }

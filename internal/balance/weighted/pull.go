@@ -3,6 +3,8 @@ package weighted
 import (
 	"cmp"
 	"slices"
+
+	"github.com/assignkit/assignkit/internal/balance"
 )
 
 // pull moves items to members that are far below their target loads, least
@@ -10,10 +12,7 @@ import (
 // because no member counts as overloaded. A member's transfers are undone
 // unless their weight exceeds Options.Gain plus the measurement noise.
 func (s *solver) pull() {
-	givers := make([]int32, s.p.Members)
-	for m := range givers {
-		givers[m] = int32(m)
-	}
+	givers := balance.UpTo[int32](s.p.Members)
 	lightest := float64(s.leastWeight())
 
 	for _, receiver := range s.underloaded() {

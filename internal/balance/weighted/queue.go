@@ -66,13 +66,8 @@ func (q *queue) fixFirst() { heap.Fix(q, 0) }
 func (q *queue) Len() int           { return len(q.members) }
 func (q *queue) Less(i, j int) bool { return q.before(q.members[i], q.members[j]) }
 func (q *queue) Swap(i, j int)      { q.members[i], q.members[j] = q.members[j], q.members[i] }
-func (q *queue) Push(member any)    { q.members = append(q.members, member.(int32)) }
-
-func (q *queue) Pop() any {
-	last := q.members[len(q.members)-1]
-	q.members = q.members[:len(q.members)-1]
-	return last
-}
+func (q *queue) Push(any)           { panic("weighted: the heap does not grow") }
+func (q *queue) Pop() any           { panic("weighted: the heap does not shrink") }
 
 // before reports whether [solver.choose] would prefer member a to member b.
 func (q *queue) before(a, b int32) bool {

@@ -77,7 +77,7 @@ func (p *Problem) fewestMoves(units []unit, count []int) int {
 		if moves < 0 {
 			continue
 		}
-		from := p.owner(int32(u.parts[0]))
+		from := p.OwnerOf(int32(u.parts[0]))
 		if from != None && int(from) != m {
 			moves += len(u.parts)
 		}
@@ -105,7 +105,7 @@ func (p *Problem) byOutcome(r Result) (assigned, left []unit) {
 // revoked counts the partitions that r takes from their owners.
 func (p *Problem) revoked(r Result) (n int) {
 	for i, to := range r.Owner {
-		from := p.owner(int32(i))
+		from := p.OwnerOf(int32(i))
 		if from != None && from != to {
 			n++
 		}
@@ -147,7 +147,7 @@ func TestRepackMatchesBruteForce(t *testing.T) {
 			}
 		}
 		for _, u := range left {
-			from := p.owner(int32(u.parts[0]))
+			from := p.OwnerOf(int32(u.parts[0]))
 			if from != None && u.live[from] && !p.drained(int(from)) {
 				t.Errorf("seed %d: owner of %v = None, want one, as member %d had it", seed, u.parts, from)
 			}

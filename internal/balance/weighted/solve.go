@@ -115,7 +115,7 @@ func (s *solver) result() Result {
 		item := &s.item[i]
 		for _, partition := range s.partitions(item) {
 			result.Owner[partition] = item.owner
-			from := problem.owner(partition)
+			from := problem.OwnerOf(partition)
 			if item.owner == None {
 				lack := Full
 				if len(s.classes.list(item.class)) == 0 {

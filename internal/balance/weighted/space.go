@@ -3,6 +3,9 @@ package weighted
 import (
 	"math"
 	"math/bits"
+	"slices"
+
+	"github.com/assignkit/assignkit/internal/balance"
 )
 
 // A space rules out items for which no rearrangement can make room, at a small
@@ -17,14 +20,11 @@ type space struct {
 // newSpace measures the members' room. Some item must have an eligible member,
 // or the grain would be 0.
 func newSpace(s *solver) *space {
-	c := &space{s: s, tooLarge: make([]int32, s.classes.len())}
-	for k := range c.tooLarge {
-		c.tooLarge[k] = math.MaxInt32
-	}
+	c := &space{s: s, tooLarge: slices.Repeat([]int32{math.MaxInt32}, s.classes.len())}
 
 	for i := range s.item {
 		if len(s.classes.list(s.item[i].class)) > 0 {
-			c.grain = gcd(c.grain, s.item[i].size)
+			c.grain = balance.GCD(c.grain, s.item[i].size)
 		}
 	}
 
@@ -32,13 +32,6 @@ func newSpace(s *solver) *space {
 		c.room += c.roomOf(m)
 	}
 	return c
-}
-
-func gcd(a, b int32) int32 {
-	for b != 0 {
-		a, b = b, a%b
-	}
-	return a
 }
 
 // roomOf returns how many more partitions m can take. It rounds down to a

@@ -1,6 +1,7 @@
 package weighted
 
 import (
+	"cmp"
 	"context"
 	"math"
 	"slices"
@@ -107,11 +108,8 @@ func newSolver(ctx context.Context, problem *Problem, options Options) *solver {
 	}
 	s.limit, s.limited = problem.limits()
 
-	s.left = options.Budget
-	switch {
-	case options.Budget == 0:
-		s.left = DefaultBudget
-	case options.Budget < 0:
+	s.left = cmp.Or(options.Budget, DefaultBudget)
+	if options.Budget < 0 {
 		s.left = math.MaxInt64
 	}
 	s.nextCheck = s.left
@@ -170,9 +168,7 @@ func (s *solver) orderClasses() {
 // negative value means none.
 func (o Options) settings(problem *Problem) settings {
 	fraction := func(given, standard int32) float64 {
-		if given == 0 {
-			given = standard
-		}
+		given = cmp.Or(given, standard)
 		if given < 0 || o.Strict {
 			return 0
 		}

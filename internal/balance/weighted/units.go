@@ -51,9 +51,7 @@ func (p *Problem) Units() []Unit {
 // singleUnits is [Problem.Units] for a problem without Together, which needs no
 // solver.
 func (p *Problem) singleUnits() []Unit {
-	classes := newClasses(p.Words())
-	classOf := classes.of(p)
-	classes.close(p.shares(), p.leaving)
+	classes, classOf := p.classify(p.shares(), p.leaving)
 
 	numbers := make([]int32, len(classOf))
 	units := make([]Unit, 0, len(classOf))
@@ -63,7 +61,7 @@ func (p *Problem) singleUnits() []Unit {
 			Partitions: numbers[i : i+1], Weight: p.weight(int32(i)), Members: classes.list(class), Home: None,
 			class: class, classes: classes,
 		}
-		if owner := p.owner(int32(i)); unit.Admits(owner) {
+		if owner := p.OwnerOf(int32(i)); unit.Admits(owner) {
 			unit.Home = owner
 		}
 		if len(unit.Members) > 0 {
