@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/assignkit/assignkit/strategies/internal/solverinput"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -42,21 +43,18 @@ func (a Assignor) Explain(
 	owners := make([]int32, table.Group.Topics[topic].Partitions)
 	method := a.cut(owners, readers)
 	if owner := owners[of.Partition]; owner != readers[position] {
-		explanation.Decided = strategy.ObjectiveRacks
-		explanation.Why = fmt.Sprintf(
+		solverinput.Decide(&explanation, strategy.ObjectiveRacks,
 			"%s has %s-%d because of racks. Without racks, %s would be split into ranges in member "+
 				"order%s, and this partition would go to %s.",
 			holder.Member, explanation.Topic, explanation.Partition,
 			explanation.Topic, method, table.Group.Members[owner].ID)
 	} else {
-		explanation.Decided = strategy.ObjectiveOrder
-		explanation.Why = fmt.Sprintf(
+		solverinput.Decide(&explanation, strategy.ObjectiveOrder,
 			"%s has %s-%d because the partition is in its range. The %d partitions of %s are split "+
 				"into ranges in member order%s, and %s is member %d of %d. Previous owners and loads are ignored.",
 			holder.Member, explanation.Topic, explanation.Partition,
 			len(owners), explanation.Topic, method, holder.Member, position+1, len(readers))
 	}
-	holder.Says = explanation.Why
 	return explanation, nil
 }
 

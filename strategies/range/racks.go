@@ -2,6 +2,7 @@ package rangeassign
 
 import (
 	"context"
+	"math"
 	"slices"
 
 	"github.com/assignkit/assignkit/strategy"
@@ -24,13 +25,9 @@ func (d *division) alignRacks(ctx context.Context) (done bool, err error) {
 		if err := ctx.Err(); err != nil {
 			return false, err
 		}
-		for _, n := range c.topics {
-			if racksMatter(&d.table.Group.Topics[n], c.racks) {
-				c.matters = true
-				done = true
-				break
-			}
-		}
+		matter := func(topic int) bool { return racksMatter(&d.table.Group.Topics[topic], c.racks) }
+		c.matters = slices.ContainsFunc(c.topics, matter)
+		done = done || c.matters
 	}
 	if !done {
 		return false, nil
@@ -94,7 +91,7 @@ func racksMatter(topic *strategy.Topic, readerRacks map[string]bool) bool {
 
 	// Count each partition's distinct racks; two replicas may share one.
 	lastSeen := map[string]int{} // the last partition seen in each rack
-	fewest := -1                 // the smallest number of replica racks of any partition
+	fewest := math.MaxInt        // the smallest number of replica racks of any partition
 	for partition, racks := range topic.Racks {
 		distinct := 0
 		for _, rack := range racks {
@@ -103,9 +100,7 @@ func racksMatter(topic *strategy.Topic, readerRacks map[string]bool) bool {
 				distinct++
 			}
 		}
-		if fewest < 0 || distinct < fewest {
-			fewest = distinct
-		}
+		fewest = min(fewest, distinct)
 	}
 
 	// If every partition is in all of the topic's racks, all are equally local.
@@ -154,7 +149,7 @@ func newShares(d *division, c *cohort) *shares {
 	s := &shares{
 		cohort:      c,
 		readerRacks: make([]string, len(c.readers)),
-		owners:      make([]int32, partitions),
+		owners:      slices.Repeat([]int32{strategy.NoOwner}, partitions),
 		counts:      make([]int, len(c.readers)),
 		size:        partitions / len(c.readers),
 		extra:       partitions % len(c.readers),
@@ -165,9 +160,6 @@ func newShares(d *division, c *cohort) *shares {
 	}
 	for i, m := range c.readers {
 		s.readerRacks[i] = d.table.Group.Members[m].Rack
-	}
-	for p := range s.owners {
-		s.owners[p] = strategy.NoOwner
 	}
 	return s
 }

@@ -13,6 +13,7 @@
 package rangeassign
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"strings"
@@ -54,12 +55,7 @@ type Assignor struct {
 var _ strategy.Assignor = Assignor{}
 
 // Name returns the protocol name.
-func (a Assignor) Name() string {
-	if a.Wire == "" {
-		return wireName
-	}
-	return a.Wire
-}
+func (a Assignor) Name() string { return cmp.Or(a.Wire, wireName) }
 
 // HostTraits is for this module's own use.
 func (a Assignor) HostTraits() call.Traits { return call.Traits{OnlyReads: a} }

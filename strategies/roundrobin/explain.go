@@ -2,8 +2,8 @@ package roundrobin
 
 import (
 	"context"
-	"fmt"
 
+	"github.com/assignkit/assignkit/strategies/internal/solverinput"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -24,12 +24,10 @@ func (a Assignor) Explain(
 	case strategy.ObjectiveSubscription, strategy.ObjectiveDraining:
 		// These leave the rotation no choice, so the derived reason stands.
 	default:
-		explanation.Decided = strategy.ObjectiveOrder
-		explanation.Why = fmt.Sprintf(
+		solverinput.Decide(&explanation, strategy.ObjectiveOrder,
 			"%s has %s-%d because it was its turn: partitions go to the members one by one, in "+
 				"order. Previous owners and loads are ignored.",
 			holder.Member, explanation.Topic, explanation.Partition)
-		holder.Says = explanation.Why
 	}
 	return explanation, nil
 }

@@ -1,6 +1,7 @@
 package rules
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -135,9 +136,7 @@ func compile(config Config, positions places, written map[string]expression.Writ
 		config:  config,
 		reports: &reports{logger: config.Logger, rules: config.Name, logged: map[string]bool{}},
 	}
-	if config.Wire == "" {
-		assignor.config.Wire = config.Name
-	}
+	assignor.config.Wire = cmp.Or(config.Wire, config.Name)
 
 	const uniqueKey = `partition.topic + "/" + string(partition.number)`
 

@@ -133,34 +133,31 @@ func (r *run) units(problem *weighted.Problem) error {
 	problem.Together = slices.Repeat([]int32{weighted.None}, r.table.Len())
 	unitOf := map[string]int32{}
 	pinned := map[int]bool{} // the partitions for which the rule failed
-	for topic := range r.table.Group.Topics {
-		err := r.eachClass(r.together, topic, func(class []int32) error {
-			class = slices.DeleteFunc(class, func(i int32) bool { return !r.isAssignable(i) })
-			if len(class) == 0 {
-				return nil
-			}
+	for _, class := range r.eachClass(r.together) {
+		class = slices.DeleteFunc(class, func(i int32) bool { return !r.isAssignable(i) })
+		if len(class) == 0 {
+			continue
+		}
 
-			key, err := r.evaluator.Key(r.together, &r.onPartition)
-			if err != nil {
-				// In a lenient run, these partitions stay with their owners.
-				for _, i := range class {
-					pinned[int(i)] = true
-				}
-				return r.constraintFailed(r.partitionError(err))
-			}
-
-			unitNumber, known := unitOf[key]
-			if !known {
-				unitNumber = int32(len(unitOf))
-				unitOf[key] = unitNumber
-			}
-			for _, i := range class {
-				problem.Together[i] = unitNumber
-			}
-			return nil
-		})
+		key, err := r.evaluator.Key(r.together, &r.onPartition)
 		if err != nil {
-			return err
+			// In a lenient run, these partitions stay with their owners.
+			for _, i := range class {
+				pinned[int(i)] = true
+			}
+			if err := r.constraintFailed(r.partitionError(err)); err != nil {
+				return err
+			}
+			continue
+		}
+
+		unitNumber, known := unitOf[key]
+		if !known {
+			unitNumber = int32(len(unitOf))
+			unitOf[key] = unitNumber
+		}
+		for _, i := range class {
+			problem.Together[i] = unitNumber
 		}
 	}
 
@@ -211,42 +208,35 @@ func (r *run) eligibility(problem *weighted.Problem) error {
 	results := make([]verdict, count) // one per set of equivalent members
 	row := make([]uint64, words)
 	allEligible := true
-	for topic := range r.table.Group.Topics {
-		subscribers := r.table.Subscribers(topic)
-		err := r.eachClass(r.eligible, topic, func(class []int32) error {
-			// Build the class's row, evaluating the rule once for each kind of
-			// member.
-			clear(results)
-			clear(row)
-			for _, member := range subscribers {
-				result := &results[kinds[member]]
-				if *result == verdictPending {
-					v, err := r.verdictFor(member)
-					if err != nil {
-						return err
-					}
-					*result = v
+	for topic, class := range r.eachClass(r.eligible) {
+		// Build the class's row, evaluating the rule once for each kind of
+		// member.
+		clear(results)
+		clear(row)
+		for _, member := range r.table.Subscribers(topic) {
+			result := &results[kinds[member]]
+			if *result == verdictPending {
+				v, err := r.verdictFor(member)
+				if err != nil {
+					return err
 				}
-				if *result == verdictYes {
-					setBit(row, uint(member))
-				} else {
-					allEligible = false
-				}
+				*result = v
 			}
+			if *result == verdictYes {
+				setBit(row, uint(member))
+			} else {
+				allEligible = false
+			}
+		}
 
-			// Where the rule failed in a lenient run, the owner may keep its
-			// partition.
-			for _, i := range class {
-				partitionRow := rows[int(i)*words:]
-				copy(partitionRow, row)
-				if owner := r.table.Keeper(int(i)); owner >= 0 && results[kinds[owner]] == verdictFailed {
-					setBit(partitionRow, uint(owner))
-				}
+		// Where the rule failed in a lenient run, the owner may keep its
+		// partition.
+		for _, i := range class {
+			partitionRow := rows[int(i)*words:]
+			copy(partitionRow, row)
+			if owner := r.table.Keeper(int(i)); owner >= 0 && results[kinds[owner]] == verdictFailed {
+				setBit(partitionRow, uint(owner))
 			}
-			return nil
-		})
-		if err != nil {
-			return err
 		}
 	}
 

@@ -138,15 +138,10 @@ func (x *explainer) evaluate(ctx context.Context) error {
 
 // largest returns the index of the largest positive element, or -1.
 func largest[T int32 | int64](list []T) int {
-	index := -1
-	var most T
-	for i, v := range list {
-		if v > most {
-			index = i
-			most = v
-		}
+	if len(list) == 0 || slices.Max(list) <= 0 {
+		return -1
 	}
-	return index
+	return slices.Index(list, slices.Max(list))
 }
 
 // unit returns the power of two that converts a solver's integer back to the

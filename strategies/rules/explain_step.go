@@ -127,12 +127,7 @@ func (x *explainer) partition() string {
 // loads describes how a solver step changed the loads of the old and new
 // owners.
 func (x *explainer) loads(move *weighted.Move) string {
-	number := func(load int64) string {
-		if x.input.Weight == nil {
-			return brief(float64(load))
-		}
-		return brief(float64(load) * x.weightUnit)
-	}
+	number := func(load int64) string { return brief(float64(load) * x.weightUnit) }
 
 	if move.Giver < 0 {
 		return ""

@@ -1,6 +1,7 @@
 package rules
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
@@ -259,9 +260,4 @@ func (f *File) refuse(err error, attrs ...any) {
 		slog.String("rules", f.rules.config.Name), slog.Any("error", err))
 }
 
-func (f *File) log() *slog.Logger {
-	if f.logger == nil {
-		return slog.Default()
-	}
-	return f.logger
-}
+func (f *File) log() *slog.Logger { return cmp.Or(f.logger, slog.Default()) }

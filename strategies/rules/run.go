@@ -69,11 +69,7 @@ func newRun(ctx context.Context, a *Assignor, table *strategy.Table) *run {
 // problem evaluates some rules, and returns the solver's input. The rule
 // eligible must come first.
 func (r *run) problem(rules ...func(*weighted.Problem) error) (*weighted.Problem, error) {
-	input := solverinput.Of
-	if r.config.LeaderRacks {
-		input = solverinput.OfLeaders
-	}
-	problem := &weighted.Problem{Problem: *input(r.table)}
+	problem := &weighted.Problem{Problem: *solverinput.OfRacks(r.table, r.config.LeaderRacks)}
 	problem.Host = solverinput.Hosts(r.table.Group, r.config.Host)
 	r.candidates = sync.OnceValue(problem.Candidates)
 
@@ -128,25 +124,24 @@ func (r *run) pairError(err error) error {
 	return fmt.Errorf("for member %q, partition %s-%d: %w", r.member.ID, r.partition.Topic, r.partition.Number, err)
 }
 
-// check refuses a number that is out of range.
-func check(rule *expression.Program, value, least, most float64) error {
+// numberWithin evaluates a numeric rule. It returns an error unless the value
+// is from least to most.
+func (r *run) numberWithin(rule *expression.Program, env any, least, most float64) (float64, error) {
+	value, err := r.evaluator.Number(rule, env)
 	switch {
-	case value >= least && value <= most:
-		return nil
+	case err != nil || value >= least && value <= most:
+		return value, err
 	case most == math.MaxFloat64:
-		return rule.Unfit(value, fmt.Sprintf("a number of at least %v", least))
+		return 0, rule.Unfit(value, fmt.Sprintf("a number of at least %v", least))
 	}
-	return rule.Unfit(value, fmt.Sprintf("a number from %v to %v", least, most))
+	return 0, rule.Unfit(value, fmt.Sprintf("a number from %v to %v", least, most))
 }
 
 // ofMember evaluates a rule that gives a member a number. It is 0 if the rule
 // fails for a member that is eligible for nothing.
 func (r *run) ofMember(rule *expression.Program, member int) (float64, error) {
 	r.setMember(rule, member)
-	value, err := r.evaluator.Number(rule, &r.onMember)
-	if err == nil {
-		err = check(rule, value, 0, math.MaxFloat64)
-	}
+	value, err := r.numberWithin(rule, &r.onMember, 0, math.MaxFloat64)
 
 	switch {
 	case err == nil:
@@ -213,46 +208,39 @@ func (r *run) preferences(problem *weighted.Problem) error {
 	row := make([]int32, len(r.table.Group.Members))
 	key := make([]byte, 4*len(row))
 
-	for topic := range r.table.Group.Topics {
-		subscribers := r.table.Subscribers(topic)
-		err := r.eachClass(r.prefer, topic, func(class []int32) error {
-			// Build the class's row, scoring each kind of member once.
-			clear(known)
-			clear(row)
-			for _, member := range subscribers {
-				kind := kinds[member]
-				if !known[kind] {
-					score, err := r.scoreFor(member)
-					isEligible := func(i int32) bool { return problem.Allows(int(member), int(i)) }
-					if err != nil && !slices.ContainsFunc(class, isEligible) {
-						continue // the solver will not need this score
-					}
-					if err != nil {
-						return r.pairError(err)
-					}
-					scores[kind] = score
-					known[kind] = true
+	for topic, class := range r.eachClass(r.prefer) {
+		// Build the class's row, scoring each kind of member once.
+		clear(known)
+		clear(row)
+		for _, member := range r.table.Subscribers(topic) {
+			kind := kinds[member]
+			if !known[kind] {
+				score, err := r.scoreFor(member)
+				isEligible := func(i int32) bool { return problem.Allows(int(member), int(i)) }
+				if err != nil && !slices.ContainsFunc(class, isEligible) {
+					continue // the solver will not need this score
 				}
-				row[member] = scores[kind]
+				if err != nil {
+					return r.pairError(err)
+				}
+				scores[kind] = score
+				known[kind] = true
 			}
+			row[member] = scores[kind]
+		}
 
-			// Store the row only if no earlier class has the same scores.
-			for i, score := range row {
-				binary.LittleEndian.PutUint32(key[4*i:], uint32(score))
-			}
-			rowNumber, seen := rowByKey[string(key)]
-			if !seen {
-				rowNumber = int32(len(rowByKey))
-				rowByKey[string(key)] = rowNumber
-				rows = append(rows, row...)
-			}
-			for _, i := range class {
-				rowOf[i] = rowNumber
-			}
-			return nil
-		})
-		if err != nil {
-			return err
+		// Store the row only if no earlier class has the same scores.
+		for i, score := range row {
+			binary.LittleEndian.PutUint32(key[4*i:], uint32(score))
+		}
+		rowNumber, seen := rowByKey[string(key)]
+		if !seen {
+			rowNumber = int32(len(rowByKey))
+			rowByKey[string(key)] = rowNumber
+			rows = append(rows, row...)
+		}
+		for _, i := range class {
+			rowOf[i] = rowNumber
 		}
 	}
 
@@ -267,10 +255,7 @@ func (r *run) preferences(problem *weighted.Problem) error {
 // It returns the score in thousandths.
 func (r *run) scoreFor(member int32) (int32, error) {
 	r.setMember(r.prefer, int(member))
-	score, err := r.evaluator.Number(r.prefer, &r.onPair)
-	if err == nil {
-		err = check(r.prefer, score, -MaxPreference, MaxPreference)
-	}
+	score, err := r.numberWithin(r.prefer, &r.onPair, -MaxPreference, MaxPreference)
 	if err != nil {
 		return 0, err
 	}

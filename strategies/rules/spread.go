@@ -21,31 +21,25 @@ func (r *run) spreadClasses(problem *weighted.Problem) error {
 	problem.Spread = make([]float64, r.table.Len())
 	r.balance.Classes = problem.Spread
 	numberOf := map[string]float64{}
-	for topic := range r.table.Group.Topics {
-		err := r.eachClass(r.spread, topic, func(alike []int32) error {
-			key, err := r.evaluator.Key(r.spread, &r.onPartition)
-			number, known := numberOf[key]
-			switch {
-			case err != nil && !slices.ContainsFunc(alike, r.isAssignable):
-				return nil // the rule may fail for partitions that no member can get
-			case errors.Is(err, expression.ErrUnmeasured):
-				number = math.NaN()
-				r.reports.once("spread", "topic lacks a signal that the spread rule needs; its partitions stay with "+
-					"their owners", slog.String("topic", r.partition.Topic), slog.String("spread", r.config.Spread))
-			case err != nil:
-				return r.partitionError(err)
-			case !known:
-				number = float64(len(numberOf))
-				numberOf[key] = number
-			}
+	for _, alike := range r.eachClass(r.spread) {
+		key, err := r.evaluator.Key(r.spread, &r.onPartition)
+		number, known := numberOf[key]
+		switch {
+		case err != nil && !slices.ContainsFunc(alike, r.isAssignable):
+			continue // the rule may fail for partitions that no member can get
+		case errors.Is(err, expression.ErrUnmeasured):
+			number = math.NaN()
+			r.reports.once("spread", "topic lacks a signal that the spread rule needs; its partitions stay with "+
+				"their owners", slog.String("topic", r.partition.Topic), slog.String("spread", r.config.Spread))
+		case err != nil:
+			return r.partitionError(err)
+		case !known:
+			number = float64(len(numberOf))
+			numberOf[key] = number
+		}
 
-			for _, i := range alike {
-				problem.Spread[i] = number
-			}
-			return nil
-		})
-		if err != nil {
-			return err
+		for _, i := range alike {
+			problem.Spread[i] = number
 		}
 	}
 	return nil

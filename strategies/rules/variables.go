@@ -1,6 +1,7 @@
 package rules
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
@@ -236,15 +237,12 @@ func (r *reports) once(kind, message string, attrs ...slog.Attr) {
 	if !skip {
 		r.logged[kind] = true
 	}
-	logger := r.logger
+	logger := cmp.Or(r.logger, slog.Default())
 	r.mu.Unlock()
 	if skip {
 		return
 	}
 
-	if logger == nil {
-		logger = slog.Default()
-	}
 	attrs = append([]slog.Attr{slog.String("rules", r.rules)}, attrs...)
 	logger.LogAttrs(context.Background(), slog.LevelWarn, message, attrs...)
 }

@@ -22,29 +22,20 @@ func (r *run) weights(problem *weighted.Problem) error {
 
 	weights := make([]float64, r.table.Len())
 	var excluded []int32
-	for topic := range r.table.Group.Topics {
-		err := r.eachClass(r.weight, topic, func(class []int32) error {
-			weight, err := r.evaluator.Number(r.weight, &r.onPartition)
-			if err == nil {
-				err = check(r.weight, weight, 0, strategy.MaxWeight)
-			}
+	for _, class := range r.eachClass(r.weight) {
+		weight, err := r.numberWithin(r.weight, &r.onPartition, 0, strategy.MaxWeight)
 
-			// The rule may fail for partitions that no member can get.
-			if err != nil && !slices.ContainsFunc(class, r.isAssignable) {
-				excluded = append(excluded, class...)
-				return nil
-			}
-			if err != nil {
-				return r.partitionError(err)
-			}
-
-			for _, i := range class {
-				weights[i] = weight
-			}
-			return nil
-		})
+		// The rule may fail for partitions that no member can get.
+		if err != nil && !slices.ContainsFunc(class, r.isAssignable) {
+			excluded = append(excluded, class...)
+			continue
+		}
 		if err != nil {
-			return err
+			return r.partitionError(err)
+		}
+
+		for _, i := range class {
+			weights[i] = weight
 		}
 	}
 

@@ -53,7 +53,7 @@ func (a Assignor) Explain(
 	// Spread, Locality, PerTopic and Host change the order of the objectives,
 	// which Derive does not know.
 	if a.Locality {
-		localized, err := a.localized(ctx, g, of)
+		localized, err := a.localized(ctx, table, of)
 		if err != nil {
 			return explanation, err
 		}
@@ -103,12 +103,8 @@ func (a Assignor) Explain(
 	return explanation, nil
 }
 
-// localized reports whether a partition of g moves only because of Locality.
-func (a Assignor) localized(ctx context.Context, g *strategy.Group, of strategy.TopicPartition) (bool, error) {
-	table, err := strategy.Tabulate(g)
-	if err != nil {
-		return false, err
-	}
+// localized reports whether a partition moves only because of Locality.
+func (a Assignor) localized(ctx context.Context, table *strategy.Table, of strategy.TopicPartition) (bool, error) {
 	_, localized, err := a.solve(ctx, table)
 	if err != nil {
 		return false, fmt.Errorf("sticky: %w", err)

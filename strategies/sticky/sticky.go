@@ -208,11 +208,7 @@ func (a Assignor) solve(ctx context.Context, table *strategy.Table) (strategy.As
 		return strategy.Assignment{}, nil, err
 	}
 
-	input := solverinput.Of
-	if a.LeaderRacks {
-		input = solverinput.OfLeaders
-	}
-	problem := input(table)
+	problem := solverinput.OfRacks(table, a.LeaderRacks)
 	problem.Host = solverinput.Hosts(table.Group, a.Host)
 	options := balance.Options{
 		Tolerance: a.Tolerance, Budget: a.Budget, Locality: a.Locality,

@@ -45,10 +45,9 @@ func ExplainHosts(explanation *strategy.Explanation, group *strategy.Group, labe
 		return false
 	}
 
-	explanation.Decided = strategy.ObjectiveHosts
-	explanation.Why = fmt.Sprintf("%s has %s-%d so that the hosts (by the label %s) are even. %s",
+	Decide(explanation, strategy.ObjectiveHosts,
+		"%s has %s-%d so that the hosts (by the label %s) are even. %s",
 		holder.Member, explanation.Topic, explanation.Partition, label, outranked.Says)
-	holder.Says = explanation.Why
 	return true
 }
 

@@ -3,6 +3,8 @@
 package solverinput
 
 import (
+	"slices"
+
 	"github.com/assignkit/assignkit/internal/balance"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -11,7 +13,8 @@ import (
 // callers must not modify them.
 func Of(t *strategy.Table) *balance.Problem {
 	problem := &balance.Problem{Partitions: t.Sizes(), Members: len(t.Group.Members), Capacity: t.Shares()}
-	if claimed(t.Group.Members) {
+	// If no member claims a partition, solvers can ignore owners.
+	if slices.ContainsFunc(t.Group.Members, func(m strategy.Member) bool { return len(m.Owned) > 0 }) {
 		problem.Owner = t.Keepers()
 	}
 	problem.Start, problem.Subscribers = t.Subscriptions()
@@ -19,23 +22,14 @@ func Of(t *strategy.Table) *balance.Problem {
 	return problem
 }
 
-// OfLeaders is like [Of], but counts only the leader's rack as local to a
-// partition. See [ByLeader].
-func OfLeaders(t *strategy.Table) *balance.Problem {
+// OfRacks is like [Of]. If leaders is true, only the leader's rack counts as
+// local to a partition. See [ByLeader].
+func OfRacks(t *strategy.Table, leaders bool) *balance.Problem {
 	p := Of(t)
-	p.MemberRack, p.RackStart, p.PartitionRacks = racks(ByLeader(t.Group), t.Len())
-	return p
-}
-
-// claimed reports whether any member claims a partition. If none does, solvers
-// can ignore owners.
-func claimed(members []strategy.Member) bool {
-	for i := range members {
-		if len(members[i].Owned) > 0 {
-			return true
-		}
+	if leaders {
+		p.MemberRack, p.RackStart, p.PartitionRacks = racks(ByLeader(t.Group), t.Len())
 	}
-	return false
+	return p
 }
 
 // racks converts the racks of members and partitions to integers. It returns
@@ -43,7 +37,7 @@ func claimed(members []strategy.Member) bool {
 // is in any partition's rack, because a member without a rack is local to every
 // partition.
 func racks(group *strategy.Group, total int) (members, start, partitions []int32) {
-	if !rackAware(group.Topics) {
+	if !slices.ContainsFunc(group.Topics, func(t strategy.Topic) bool { return len(t.Racks) > 0 }) {
 		return nil, nil, nil
 	}
 
@@ -131,15 +125,6 @@ func (r *rackNames) find(rack string) int32 {
 		return n
 	}
 	return int32(len(r.list))
-}
-
-func rackAware(topics []strategy.Topic) bool {
-	for i := range topics {
-		if len(topics[i].Racks) > 0 {
-			return true
-		}
-	}
-	return false
 }
 
 // LabelInput returns the name of one label for a [strategy.InputUser].

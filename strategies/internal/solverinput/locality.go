@@ -64,10 +64,9 @@ func ExplainLocality(explanation *strategy.Explanation, localized bool) bool {
 	if from.Away && !to.Away {
 		reason = fmt.Sprintf("it is not local to rack %s of %s", from.Rack, from.Member)
 	}
-	explanation.Decided = strategy.ObjectiveRacks
-	explanation.Why = fmt.Sprintf("%s-%d moves from %s to %s for rack locality: %s.",
+	Decide(explanation, strategy.ObjectiveRacks,
+		"%s-%d moves from %s to %s for rack locality: %s.",
 		explanation.Topic, explanation.Partition, from.Member, to.Member, reason)
-	to.Says = explanation.Why
 	return true
 }
 

@@ -26,9 +26,8 @@ func ExplainPerTopic(explanation *strategy.Explanation, byClass bool) bool {
 	}
 	name := fmt.Sprintf("%s-%d", explanation.Topic, explanation.Partition)
 	if count(holder) == 0 {
-		explanation.Decided = strategy.ObjectiveMovement
-		explanation.Why = fmt.Sprintf("%s keeps %s, because the partition's class is not known.", holder.Member, name)
-		holder.Says = explanation.Why
+		Decide(explanation, strategy.ObjectiveMovement,
+			"%s keeps %s, because the partition's class is not known.", holder.Member, name)
 		return true
 	}
 
@@ -64,10 +63,9 @@ func ExplainPerTopic(explanation *strategy.Explanation, byClass bool) bool {
 		return false
 	}
 
-	explanation.Decided = strategy.ObjectiveSpread
-	explanation.Why = fmt.Sprintf("%s has %s so that the %s is even, which ranks above even totals. %s",
+	Decide(explanation, strategy.ObjectiveSpread,
+		"%s has %s so that the %s is even, which ranks above even totals. %s",
 		holder.Member, name, noun, outranked.Says)
-	holder.Says = explanation.Why
 	return true
 }
 
