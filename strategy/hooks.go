@@ -4,10 +4,11 @@ package strategy
 // own data with each join. The leader's assignor reads the data from
 // [Member.UserData]. By default, a member sends none.
 //
-// The consumer waits 2 s for UserData. Data that arrives later starts no
-// rebalance. The copy that it gets after an assignment is sent in a move's
-// second round. While a slow call runs, [Notifier.OnAssignment] waits its turn,
-// and the latest 16 calls of the two methods are kept.
+// The consumer waits 2 s for UserData. Packages saramawrap and franzbalancer
+// wait 5 s by default. Data that arrives later starts no rebalance. The
+// consumer also asks for a copy after an assignment, and sends that copy in a
+// move's second round. While a slow call runs, [Notifier.OnAssignment] waits
+// its turn, and the latest 16 calls of the two methods are kept.
 type UserDataProvider interface {
 	// UserData returns the data for the member's next join. It is called before
 	// each rebalance, and the consumer also calls it after each assignment. For
