@@ -26,6 +26,11 @@ type GroupError struct {
 
 func (e *GroupError) Error() string { return e.Subject + ": " + e.Problem }
 
+// topicError returns a [*GroupError] about the named topic.
+func topicError(name, format string, args ...any) error {
+	return &GroupError{Subject: fmt.Sprintf("topic %q", name), Problem: fmt.Sprintf(format, args...)}
+}
+
 // Check returns a [*GroupError] for the first invalid value in g. It rejects
 // empty names, negative or excessive counts, invalid weights, lists of the
 // wrong length, and conflicting entries for one topic. It accepts inconsistent
@@ -47,16 +52,14 @@ func (g *Group) Check() error {
 
 		if !sorted {
 			if earlier, twice := seen[topic.Name]; twice && !topic.same(&g.Topics[earlier]) {
-				return &GroupError{Subject: fmt.Sprintf("topic %q", topic.Name), Problem: "is listed twice with " +
-					"different values"}
+				return topicError(topic.Name, "is listed twice with different values")
 			}
 			seen[topic.Name] = i
 		}
 
 		total += int64(topic.Partitions)
 		if total > MaxPartitions {
-			return &GroupError{Subject: fmt.Sprintf("topic %q", topic.Name), Problem: fmt.Sprintf("the group has more "+
-				"than %d partitions in total", MaxPartitions)}
+			return topicError(topic.Name, "the group has more than %d partitions in total", MaxPartitions)
 		}
 	}
 
@@ -91,35 +94,31 @@ func (t *Topic) same(other *Topic) bool {
 }
 
 func (t *Topic) check() error {
-	fail := func(format string, args ...any) error {
-		return &GroupError{Subject: fmt.Sprintf("topic %q", t.Name), Problem: fmt.Sprintf(format, args...)}
-	}
-
 	if t.Name == "" {
-		return fail("has no name")
+		return topicError(t.Name, "has no name")
 	}
 
 	if t.Partitions < 0 {
-		return fail("has %d partitions", t.Partitions)
+		return topicError(t.Name, "has %d partitions", t.Partitions)
 	}
 	if t.Partitions > MaxPartitions {
-		return fail("has %d partitions; the maximum is %d", t.Partitions, MaxPartitions)
+		return topicError(t.Name, "has %d partitions; the maximum is %d", t.Partitions, MaxPartitions)
 	}
 
 	// Each of these lists is either absent or has an entry for every partition.
 	if n := len(t.Racks); n != 0 && n != int(t.Partitions) {
-		return fail("has racks for %d of %d partitions", n, t.Partitions)
+		return topicError(t.Name, "has racks for %d of %d partitions", n, t.Partitions)
 	}
 	if n := len(t.Weights); n != 0 && n != int(t.Partitions) {
-		return fail("has weights for %d of %d partitions", n, t.Partitions)
+		return topicError(t.Name, "has weights for %d of %d partitions", n, t.Partitions)
 	}
 	for p, w := range t.Weights {
 		if w < 0 || w > MaxWeight || math.IsNaN(w) {
-			return fail("partition %d has weight %v, which is not within 0..%v", p, w, MaxWeight)
+			return topicError(t.Name, "partition %d has weight %v, which is not within 0..%v", p, w, MaxWeight)
 		}
 	}
 	if n := len(t.LeaderRacks); n != 0 && n != int(t.Partitions) {
-		return fail("has leader racks for %d of %d partitions", n, t.Partitions)
+		return topicError(t.Name, "has leader racks for %d of %d partitions", n, t.Partitions)
 	}
 
 	invalid := func(list []float64) bool {
@@ -128,10 +127,11 @@ func (t *Topic) check() error {
 	if name, found := firstName(t.Signals, invalid); found {
 		list := t.Signals[name]
 		if len(list) != int(t.Partitions) {
-			return fail("has signal %q for %d of %d partitions", name, len(list), t.Partitions)
+			return topicError(t.Name, "has signal %q for %d of %d partitions", name, len(list), t.Partitions)
 		}
 		p := slices.IndexFunc(list, notSignal)
-		return fail("partition %d has signal %q of %v, which is not within ±%v", p, name, list[p], MaxWeight)
+		return topicError(t.Name, "partition %d has signal %q of %v, which is not within ±%v",
+			p, name, list[p], MaxWeight)
 	}
 	return nil
 }
@@ -212,15 +212,6 @@ func (g *Group) sortedTopics() bool {
 	return true
 }
 
-// strictly adjusts a comparison's result so that [slices.IsSortedFunc] rejects
-// duplicates.
-func strictly(c int) int {
-	if c == 0 {
-		return -1
-	}
-	return c
-}
-
 func strictlySorted(members []Member) bool {
 	for i := 1; i < len(members); i++ {
 		if members[i-1].Compare(&members[i]) >= 0 {
@@ -233,11 +224,7 @@ func strictlySorted(members []Member) bool {
 // duplicateIDs reports whether a member id occurs twice. The members must be
 // strictly sorted.
 func (g *Group) duplicateIDs() bool {
-	anyStatic := false
-	for i := range g.Members {
-		anyStatic = anyStatic || g.Members[i].InstanceID != ""
-	}
-	if !anyStatic {
+	if !slices.ContainsFunc(g.Members, func(m Member) bool { return m.InstanceID != "" }) {
 		return false // duplicates would be adjacent, and strictlySorted finds those
 	}
 
@@ -268,14 +255,12 @@ func sortMembers(members []Member) []Member {
 	})
 
 	// Merge each duplicate into the first entry with its id, in place.
-	indexOf := make(map[string]int, len(out))
 	unique := 0
 	for i := range out {
-		if first, ok := indexOf[out[i].ID]; ok {
-			out[first].merge(&out[i])
+		if unique > 0 && out[unique-1].ID == out[i].ID {
+			out[unique-1].merge(&out[i])
 			continue
 		}
-		indexOf[out[i].ID] = unique
 		out[unique] = out[i]
 		unique++
 	}

@@ -47,17 +47,13 @@ type chosenUnit struct {
 }
 
 func newChoices(table *Table, choose func(Choice) *Member, within Constraints) *choices {
-	c := &choices{
+	return &choices{
 		table:   table,
 		choose:  choose,
 		problem: table.problem(within),
 		failed:  map[int32]bool{},
-		indexes: make(map[string]int32, len(table.Group.Members)),
+		indexes: table.memberIndexes(),
 	}
-	for m := range table.Group.Members {
-		c.indexes[table.Group.Members[m].ID] = int32(m)
-	}
-	return c
 }
 
 // index returns the index of a member, or of the member that m is a copy of.

@@ -203,8 +203,7 @@ func (w *withholder) list() []Unassigned {
 		entry.Reason = ReasonWithheld
 		entry.For = table.Group.Members[held.member].ID
 		if held.with != NoOwner {
-			name := table.Name(int(held.with))
-			entry.With = &name
+			entry.With = new(table.Name(int(held.with)))
 		}
 	}
 	return out

@@ -1,6 +1,7 @@
 package strategy
 
 import (
+	"cmp"
 	"math"
 	"slices"
 	"strings"
@@ -52,17 +53,11 @@ type Terms struct {
 //
 // Any error is a [*GroupError]. Derive costs about as much as [Validate].
 func Derive(g *Group, answer *Assignment, of TopicPartition, terms Terms) (Explanation, error) {
-	table, err := Tabulate(g)
+	table, number, err := tabulateFor(g, of)
 	if err != nil {
 		return Explanation{}, err
 	}
-	number, err := table.partition(of)
-	if err != nil {
-		return Explanation{}, err
-	}
-	if answer == nil {
-		answer = &Assignment{}
-	}
+	answer = cmp.Or(answer, &Assignment{})
 
 	d := &derivation{Terms: terms, table: table, answer: answer, number: number, owner: table.intended(answer)}
 	d.topic, _ = table.Locate(number)
@@ -132,8 +127,7 @@ func (d *derivation) setFate(explanation *Explanation) {
 				explanation.Intended = unassigned.Intended
 				if unassigned.With != nil {
 					// An explanation shares no memory with the assignment.
-					with := *unassigned.With
-					explanation.With = &with
+					explanation.With = new(*unassigned.With)
 				}
 			}
 		}
@@ -200,10 +194,9 @@ func (d *derivation) setCandidates(explanation *Explanation) {
 			candidate.Capacity = d.Capacities[m]
 		}
 		if d.Prefer != nil {
-			score := d.Prefer[m]
-			candidate.Prefer = &score
+			candidate.Prefer = new(d.Prefer[m])
 		}
-		candidate.Away = d.away(candidate.Rack)
+		candidate.Away = d.table.Group.Topics[d.topic].isAway(d.number-d.table.Base(d.topic), candidate.Rack)
 	}
 
 	d.loads(explanation)
@@ -237,17 +230,6 @@ func ratio(load, capacity float64) float64 {
 		return 0
 	}
 	return load / capacity
-}
-
-// away reports whether rack is known to hold no replica of the partition.
-func (d *derivation) away(rack string) bool {
-	racks := d.table.Group.Topics[d.topic].Racks
-	if len(racks) == 0 || rack == "" {
-		return false
-	}
-
-	replicaRacks := racks[d.number-d.table.Base(d.topic)]
-	return len(replicaRacks) > 0 && !slices.Contains(replicaRacks, rack)
 }
 
 // loads computes each member's load and partition counts.

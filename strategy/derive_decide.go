@@ -11,12 +11,10 @@ func (d *derivation) decide(explanation *Explanation) {
 		explanation.Decided = d.decideUnassigned(explanation)
 	case d.onlyCandidate(explanation):
 		explanation.Decided = d.decideOnlyCandidate(explanation)
-	case d.table.Owner(d.number) == d.holder:
-		explanation.Decided = d.decideKept(explanation)
-	case d.table.Keeper(d.number) >= 0:
+	case d.table.Keeper(d.number) >= 0 && d.table.Keeper(d.number) != d.holder:
 		explanation.Decided = d.decideMoved(explanation)
 	default:
-		explanation.Decided = d.decidePlaced(explanation)
+		explanation.Decided = d.decideKeptOrPlaced(explanation)
 	}
 	explanation.setSentences(d)
 }
@@ -92,19 +90,6 @@ func (d *derivation) pickAlternative(explanation *Explanation, effect Effect) bo
 	return found >= 0
 }
 
-// decideKept returns the objective that left the partition with its owner. It
-// is unknown if a move would have improved balance.
-func (d *derivation) decideKept(explanation *Explanation) Objective {
-	switch {
-	case d.pickAlternative(explanation, EffectBetter):
-		return ObjectiveUnknown
-	case d.pickAlternative(explanation, EffectSame):
-		return ObjectiveMovement
-	}
-	d.pickAlternative(explanation, EffectWorse)
-	return ObjectiveBalance
-}
-
 // decideMoved returns the objective that took the partition from an owner that
 // still subscribes. It is balance only if moving back would make that worse.
 func (d *derivation) decideMoved(explanation *Explanation) Objective {
@@ -119,14 +104,17 @@ func (d *derivation) decideMoved(explanation *Explanation) Objective {
 	return ObjectiveUnknown
 }
 
-// decidePlaced returns the objective that placed a partition without a
-// subscribed owner. It is unknown if another member would be better for
-// balance.
-func (d *derivation) decidePlaced(explanation *Explanation) Objective {
+// decideKeptOrPlaced returns the objective that left the partition with its
+// owner, or that placed a partition without a subscribed owner. It is unknown
+// if another member would be better for balance.
+func (d *derivation) decideKeptOrPlaced(explanation *Explanation) Objective {
 	switch {
 	case d.pickAlternative(explanation, EffectBetter):
 		return ObjectiveUnknown
 	case d.pickAlternative(explanation, EffectSame):
+		if d.table.Owner(d.number) == d.holder {
+			return ObjectiveMovement
+		}
 		return d.decideTie(explanation)
 	}
 	d.pickAlternative(explanation, EffectWorse)

@@ -35,11 +35,8 @@ func Explain(
 ) (explanation Explanation, err error) {
 	defer recoverPanic(&err)
 
-	table, err := Tabulate(g)
+	table, _, err := tabulateFor(g, of)
 	if err != nil {
-		return Explanation{}, err
-	}
-	if _, err := table.partition(of); err != nil {
 		return Explanation{}, err
 	}
 	answer = cmp.Or(answer, &Assignment{})
@@ -79,13 +76,22 @@ func deriveFor(ctx context.Context, a Assignor, t *Table, answer *Assignment, of
 func (t *Table) partition(of TopicPartition) (int, error) {
 	topic, ok := t.Topic(of.Topic)
 	if !ok {
-		return 0, &GroupError{Subject: fmt.Sprintf("topic %q", of.Topic), Problem: "is not among the group's topics"}
+		return 0, topicError(of.Topic, "is not among the group's topics")
 	}
 	if n := t.Group.Topics[topic].Partitions; of.Partition < 0 || of.Partition >= n {
-		problem := fmt.Sprintf("has %d partitions, numbered from 0; there is no partition %d", n, of.Partition)
-		return 0, &GroupError{Subject: fmt.Sprintf("topic %q", of.Topic), Problem: problem}
+		return 0, topicError(of.Topic, "has %d partitions, numbered from 0; there is no partition %d", n, of.Partition)
 	}
 	return t.Base(topic) + int(of.Partition), nil
+}
+
+// tabulateFor returns the group's table, and the number of one partition in it.
+func tabulateFor(g *Group, of TopicPartition) (table *Table, number int, err error) {
+	table, err = Tabulate(g)
+	if err != nil {
+		return nil, 0, err
+	}
+	number, err = table.partition(of)
+	return table, number, err
 }
 
 // Explain reconstructs the wrapped assignor's result, in which no partition is
@@ -94,11 +100,7 @@ func (t *Table) partition(of TopicPartition) (int, error) {
 func (c cooperative) Explain(
 	ctx context.Context, g *Group, answer *Assignment, of TopicPartition,
 ) (Explanation, error) {
-	table, err := Tabulate(g)
-	if err != nil {
-		return Explanation{}, err
-	}
-	number, err := table.partition(of)
+	table, number, err := tabulateFor(g, of)
 	if err != nil {
 		return Explanation{}, err
 	}
@@ -139,7 +141,7 @@ func (t *Table) withoutWithholding(assignment *Assignment) Assignment {
 // member that gets it in the next round.
 func (t *Table) intended(assignment *Assignment) []int32 {
 	owner := t.Owners(assignment)
-	members := map[string]int32{}
+	var members map[string]int32
 	for k := range assignment.Unassigned {
 		unassigned := &assignment.Unassigned[k]
 		if unassigned.Reason != ReasonWithheld || unassigned.For == "" {
@@ -147,10 +149,8 @@ func (t *Table) intended(assignment *Assignment) []int32 {
 		}
 
 		// Index the members only once a withheld partition needs it.
-		if len(members) == 0 {
-			for m := range t.Group.Members {
-				members[t.Group.Members[m].ID] = int32(m)
-			}
+		if members == nil {
+			members = t.memberIndexes()
 		}
 
 		member, known := members[unassigned.For]

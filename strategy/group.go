@@ -169,11 +169,7 @@ func clonePartitions(list []TopicPartitions) []TopicPartitions {
 	if list == nil {
 		return nil
 	}
-	n := 0
-	for i := range list {
-		n += len(list[i].Partitions)
-	}
-	all := make([]int32, 0, n)
+	all := make([]int32, 0, Count(list))
 	out := make([]TopicPartitions, len(list))
 	for i := range list {
 		from := len(all)
@@ -181,4 +177,13 @@ func clonePartitions(list []TopicPartitions) []TopicPartitions {
 		out[i] = TopicPartitions{Topic: list[i].Topic, Partitions: all[from:len(all):len(all)]}
 	}
 	return out
+}
+
+// isAway reports whether a rack has no replica of a partition. It is false if
+// the rack or the replicas' racks are unknown.
+func (t *Topic) isAway(partition int, rack string) bool {
+	if len(t.Racks) == 0 || rack == "" {
+		return false
+	}
+	return len(t.Racks[partition]) > 0 && !slices.Contains(t.Racks[partition], rack)
 }

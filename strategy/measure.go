@@ -82,9 +82,7 @@ func Measure(g *Group, a *Assignment) (Metrics, error) {
 // Measure is like the function [Measure], but uses the result of an earlier
 // [Tabulate] call.
 func (t *Table) Measure(a *Assignment) (Metrics, error) {
-	if a == nil {
-		a = &Assignment{}
-	}
+	a = cmp.Or(a, &Assignment{})
 	return t.measure(a, t.hasWeights())
 }
 
@@ -114,7 +112,7 @@ type measurement struct {
 	table *Table
 	owner []int32
 
-	units    []int64   // partition count per member
+	units    []int32   // partition count per member
 	load     []float64 // total weight per member; the default weight is 1
 	weighted bool
 	total    float64   // weight assigned to members that are not draining
@@ -124,7 +122,7 @@ type measurement struct {
 // count computes the loads and per-topic metrics in one pass over the topics.
 func (m *measurement) count() {
 	group := m.table.Group
-	m.units = make([]int64, len(group.Members))
+	m.units = make([]int32, len(group.Members))
 	m.load = make([]float64, len(group.Members))
 	inTopic := make([]int, len(group.Members)) // each member's count in the current topic
 
@@ -207,11 +205,7 @@ func (m *measurement) misses(topic, partition int, member *Member) {
 		m.LeaderRackMisses++
 	}
 
-	racks := m.table.Group.Topics[topic].Racks
-	if len(racks) == 0 || member.Rack == "" || len(racks[partition]) == 0 {
-		return
-	}
-	if !slices.Contains(racks[partition], member.Rack) {
+	if m.table.Group.Topics[topic].isAway(partition, member.Rack) {
 		m.RackMisses++
 	}
 }
@@ -314,9 +308,8 @@ func (m *measurement) regret(best balance.Optimal) {
 	}
 
 	// Rational arithmetic gives an optimal assignment a regret of exactly 0.
-	above, optimum := new(big.Rat), new(big.Rat)
-	m.squares(above, m.units)
-	m.squares(optimum, toInt64(best.Loads))
+	above := m.squares(m.units)
+	optimum := m.squares(best.Loads)
 	above.Sub(above, optimum)
 	m.Regret, _ = above.Float64()
 	m.Regret = max(0, m.Regret+m.misplacement())
@@ -325,9 +318,9 @@ func (m *measurement) regret(best balance.Optimal) {
 	}
 }
 
-// squares adds Σ load²/capacity to sum, exactly. To save rational arithmetic,
-// it first sums the members of equal capacity as integers.
-func (m *measurement) squares(sum *big.Rat, units []int64) {
+// squares returns Σ load²/capacity, exactly. To save rational arithmetic, it
+// first sums the members of equal capacity as integers.
+func (m *measurement) squares(units []int32) *big.Rat {
 	type class struct{ capacity, squares int64 }
 	var classes []class
 	for i := range m.table.Group.Members {
@@ -340,13 +333,14 @@ func (m *measurement) squares(sum *big.Rat, units []int64) {
 			k = len(classes)
 			classes = append(classes, class{capacity: capacity})
 		}
-		classes[k].squares += units[i] * units[i]
+		classes[k].squares += int64(units[i]) * int64(units[i])
 	}
 
-	term := new(big.Rat)
+	sum, term := new(big.Rat), new(big.Rat)
 	for _, c := range classes {
 		sum.Add(sum, term.SetFrac64(c.squares, c.capacity))
 	}
+	return sum
 }
 
 // misplacement returns a penalty for partitions left on draining members. The
@@ -405,12 +399,4 @@ func (m *measurement) bound() float64 {
 		}
 	}
 	return sum + rest*rest/capacity
-}
-
-func toInt64(list []int32) []int64 {
-	out := make([]int64, len(list))
-	for i, x := range list {
-		out[i] = int64(x)
-	}
-	return out
 }

@@ -230,11 +230,7 @@ func (s Spec) Value(parameter, otherwise string) string {
 // Int returns the value of a KindInt parameter. If the parameter is not set,
 // Int returns the second argument.
 func (s Spec) Int(parameter string, otherwise int) int {
-	v, ok := s.values[parameter]
-	if !ok {
-		return otherwise
-	}
-	n, err := strconv.Atoi(v)
+	n, err := strconv.Atoi(s.values[parameter])
 	if err != nil {
 		return otherwise
 	}

@@ -200,6 +200,15 @@ func (t *Table) Topic(name string) (int, bool) {
 	return int(i), i >= 0
 }
 
+// memberIndexes returns each member's index by its id.
+func (t *Table) memberIndexes() map[string]int32 {
+	indexes := make(map[string]int32, len(t.Group.Members))
+	for m := range t.Group.Members {
+		indexes[t.Group.Members[m].ID] = int32(m)
+	}
+	return indexes
+}
+
 // Owner returns the current owner of partition number i. If there is no single
 // owner, it returns NoOwner or Disputed. The owner may no longer subscribe to
 // the topic.

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/assignkit/assignkit/internal/alias"
+	"github.com/assignkit/assignkit/internal/balance"
 )
 
 // subscriptions indexes the group's subscriptions by member and by topic.
@@ -128,7 +129,7 @@ func (t *Table) subscribe(previous *Table) (sorted bool) {
 		t.invert()
 		return true
 	}
-	t.reads.everybody = upTo(len(members))
+	t.reads.everybody = balance.UpTo[int32](len(members))
 	t.reads.ready = t.notDraining(t.reads.everybody)
 	return true
 }
@@ -157,7 +158,8 @@ func (t *Table) knownSubscriptions(members []Member) [][]int32 {
 
 // isSubscription reports whether a list is in order and without duplicates.
 func isSubscription(list []string) bool {
-	return slices.IsSortedFunc(list, func(a, b string) int { return strictly(cmp.Compare(a, b)) })
+	// Equal names compare as -1, so that they count as out of order.
+	return slices.IsSortedFunc(list, func(a, b string) int { return cmp.Or(cmp.Compare(a, b), -1) })
 }
 
 // known returns the topic indexes for a sorted list, skipping unknown names.

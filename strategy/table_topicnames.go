@@ -1,6 +1,10 @@
 package strategy
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/assignkit/assignkit/internal/balance"
+)
 
 // topicNames is a hash table from topic name to index. A Go map makes sticky's
 // BenchmarkGrid up to a quarter slower.
@@ -117,18 +121,9 @@ func (s *nameSearch) run(names []string) (numbers []int32, ok bool) {
 	}
 
 	if s.every == nil {
-		s.every = upTo(len(known))
+		s.every = balance.UpTo[int32](len(known))
 	}
 	return s.every[from:to:to], true
-}
-
-// upTo returns the integers from 0 to n-1.
-func upTo(n int) []int32 {
-	list := make([]int32, n)
-	for i := range list {
-		list[i] = int32(i)
-	}
-	return list
 }
 
 // The method "all" returns the topic indexes for a sorted list of existing

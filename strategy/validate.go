@@ -6,6 +6,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"github.com/assignkit/assignkit/internal/words"
 )
 
 // A Rule is a condition that every valid assignment meets.
@@ -69,11 +71,7 @@ func (e *InvalidError) Error() string {
 	const shown = 5
 	var text strings.Builder
 	total := len(e.Violations) + e.More
-	plural := "s"
-	if total == 1 {
-		plural = ""
-	}
-	fmt.Fprintf(&text, "invalid assignment (%d violation%s)", total, plural)
+	fmt.Fprintf(&text, "invalid assignment (%s)", words.Count(total, "violation"))
 
 	for i, v := range e.Violations {
 		if i == shown {
@@ -148,7 +146,7 @@ type validator struct {
 	owner    []int32 // each partition's assigned member index, NoOwner or listedUnassigned
 	holds    []int32 // partition count per member
 	topics   map[int32]subscriberCounts
-	ids      map[string]int // member indexes, built on first use
+	ids      map[string]int32 // member indexes, built on first use
 	found    []Violation
 	listed   map[Rule]int // the number of violations in found, by rule
 	more     int
@@ -219,13 +217,9 @@ func (v *validator) members() {
 }
 
 // member finds a member by its id.
-func (v *validator) member(id string) (index int, ok bool) {
+func (v *validator) member(id string) (index int32, ok bool) {
 	if v.ids == nil {
-		members := v.table.Group.Members
-		v.ids = make(map[string]int, len(members))
-		for i := range members {
-			v.ids[members[i].ID] = i
-		}
+		v.ids = v.table.memberIndexes()
 	}
 	index, ok = v.ids[id]
 	return index, ok
@@ -369,7 +363,7 @@ func (v *validator) checkReason(entry *Unassigned, topic, number int32) string {
 		}
 		return ""
 	case ReasonDraining:
-		if counts := v.subscriberCounts(topic); counts.subscribers == 0 || counts.live > 0 {
+		if len(v.table.Subscribers(int(topic))) == 0 || v.subscriberCounts(topic).live > 0 {
 			return "the topic has a subscriber that is not draining, or no subscriber"
 		}
 		return ""
@@ -383,8 +377,7 @@ func (v *validator) checkReason(entry *Unassigned, topic, number int32) string {
 // subscribers that are not draining. The field "empty" counts how many of those
 // have no partitions.
 type subscriberCounts struct {
-	subscribers, live, empty int
-	first                    int32 // the first subscriber, if there is one
+	live, empty int
 }
 
 // subscriberCounts returns a topic's counts, and caches them. Call it only
@@ -396,10 +389,6 @@ func (v *validator) subscriberCounts(topic int32) subscriberCounts {
 
 	var counts subscriberCounts
 	for _, member := range v.table.Subscribers(int(topic)) {
-		if counts.subscribers == 0 {
-			counts.first = member
-		}
-		counts.subscribers++
 		if !v.table.Group.Members[member].Draining {
 			counts.live++
 			if v.holds[member] == 0 {
@@ -422,7 +411,7 @@ func (v *validator) checkWithheld(entry *Unassigned, topic, number int32) string
 		return "an eager group has no further round"
 	}
 	if entry.For != "" {
-		if m, ok := v.member(entry.For); !ok || !table.Subscribed(m, int(topic)) {
+		if m, ok := v.member(entry.For); !ok || !table.Subscribed(int(m), int(topic)) {
 			return fmt.Sprintf("it is withheld for %q, which is not a subscriber", entry.For)
 		}
 	}
@@ -437,12 +426,11 @@ func (v *validator) checkWithheld(entry *Unassigned, topic, number int32) string
 
 	// One that waits for its unit needs a partner that is still being revoked.
 	with := entry.With
-	withTopic := table.names.find(with.Topic)
-	if withTopic < 0 || with.Partition < 0 || with.Partition >= table.Group.Topics[withTopic].Partitions {
+	partner, err := table.partition(*with)
+	if err != nil {
 		return fmt.Sprintf("its unit partner %s-%d does not exist", with.Topic, with.Partition)
 	}
-	partner := table.base[withTopic] + with.Partition
-	if v.owner[partner] >= 0 || table.Owner(int(partner)) == NoOwner {
+	if v.owner[partner] >= 0 || table.Owner(partner) == NoOwner {
 		return fmt.Sprintf("its unit partner %s-%d is not withheld from any owner", with.Topic, with.Partition)
 	}
 	return ""
@@ -453,10 +441,10 @@ func (v *validator) complete() {
 	table := v.table
 	for topic := range table.Group.Topics {
 		for partition, owner := range v.owner[table.base[topic]:table.base[topic+1]] {
-			if owner == NoOwner && v.subscriberCounts(int32(topic)).subscribers > 0 {
+			if owner == NoOwner && len(table.Subscribers(topic)) > 0 {
 				v.report(RuleComplete, "", table.Group.Topics[topic].Name, int32(partition),
 					"has no owner, but %q subscribes (assign it, or list it in Unassigned with a Reason)",
-					table.Group.Members[v.subscriberCounts(int32(topic)).first].ID)
+					table.Group.Members[table.Subscribers(topic)[0]].ID)
 			}
 		}
 	}
