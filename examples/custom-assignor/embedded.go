@@ -10,6 +10,7 @@ import (
 
 	"github.com/assignkit/assignkit/consumer"
 	"github.com/assignkit/assignkit/internal/kafka/embedded"
+	"github.com/assignkit/assignkit/internal/testkit/showcase"
 )
 
 // showMembers runs two members that read three topics on an in-process cluster.
@@ -63,10 +64,5 @@ func showMembers(ctx context.Context, out io.Writer) error {
 
 // begin runs the reader until the returned function is called.
 func (r *reader) begin(ctx context.Context) (end func() error) {
-	result := make(chan error, 1)
-	go func() { result <- r.Run(ctx, r.handle) }()
-	return func() error {
-		r.Stop()
-		return <-result
-	}
+	return showcase.Go(r.Consumer, func() error { return r.Run(ctx, r.handle) })
 }

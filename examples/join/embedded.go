@@ -28,14 +28,12 @@ func show(ctx context.Context, out io.Writer) error {
 		return err
 	}
 	defer func() { _ = os.RemoveAll(dir) }()
-	cluster, err := embedded.Start(ctx, embedded.Options{})
+	cluster, err := showcase.Cluster(ctx,
+		embedded.Topic{Name: orders, Partitions: partitions}, embedded.Topic{Name: payments, Partitions: partitions})
 	if err != nil {
 		return err
 	}
 	defer cluster.Close()
-	if err := cluster.Create(ctx, embedded.Topic{Name: orders, Partitions: partitions}, embedded.Topic{Name: payments, Partitions: partitions}); err != nil {
-		return err
-	}
 	s := &stage{dir: dir, cluster: cluster, orders: map[string]string{}, payments: map[string]string{}}
 	if err := s.play(ctx); err != nil {
 		return err

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/assignkit/assignkit/internal/kafka/embedded"
+	"github.com/assignkit/assignkit/internal/testkit/showcase"
 )
 
 const partitions = 4
@@ -34,12 +35,8 @@ type member struct {
 }
 
 func newGroup(ctx context.Context) (*group, error) {
-	cluster, err := embedded.Start(ctx, embedded.Options{})
+	cluster, err := showcase.Cluster(ctx, embedded.Topic{Name: "orders", Partitions: partitions})
 	if err != nil {
-		return nil, err
-	}
-	if err := cluster.Create(ctx, embedded.Topic{Name: "orders", Partitions: partitions}); err != nil {
-		cluster.Close()
 		return nil, err
 	}
 	return &group{cluster: cluster}, nil

@@ -1,10 +1,8 @@
 package main
 
 import (
-	"context"
-	"log"
-
 	"github.com/assignkit/assignkit/internal/kafka/embedded"
+	"github.com/assignkit/assignkit/internal/testkit/showcase"
 )
 
 // topics lists the topics that exist when the example starts.
@@ -17,13 +15,6 @@ var topics = []embedded.Topic{
 // embeddedCluster starts an in-process cluster, so that the example needs no
 // Kafka. Your own program does not need this file.
 func embeddedCluster() (addrs []string, stop func()) {
-	ctx := context.Background()
-	cluster, err := embedded.Start(ctx, embedded.Options{})
-	if err != nil {
-		log.Fatal(err)
-	}
-	if err := cluster.Create(ctx, topics...); err != nil {
-		log.Fatal(err)
-	}
+	cluster := showcase.MustCluster(topics...)
 	return cluster.Addrs(), cluster.Close
 }

@@ -1,25 +1,19 @@
 package main
 
 import (
-	"context"
 	"log"
 	"time"
 
 	"github.com/IBM/sarama"
 
 	"github.com/assignkit/assignkit/internal/kafka/embedded"
+	"github.com/assignkit/assignkit/internal/testkit/showcase"
 )
 
 // embeddedCluster starts an in-process cluster with one order per minute,
 // beginning at from. Your own program does not need this file.
 func embeddedCluster(topic string, from time.Time) (addrs []string, stop func()) {
-	cluster, err := embedded.Start(context.Background(), embedded.Options{})
-	if err != nil {
-		log.Fatal(err)
-	}
-	if err := cluster.Create(context.Background(), embedded.Topic{Name: topic, Partitions: 2}); err != nil {
-		log.Fatal(err)
-	}
+	cluster := showcase.MustCluster(embedded.Topic{Name: topic, Partitions: 2})
 	conf := cluster.Config("shop")
 	conf.Producer.Return.Successes, conf.Producer.Partitioner = true, sarama.NewRoundRobinPartitioner
 	producer, err := sarama.NewSyncProducer(cluster.Addrs(), conf)

@@ -1,34 +1,25 @@
 package main
 
 import (
-	"context"
 	"log"
 
 	"github.com/IBM/sarama"
 
 	"github.com/assignkit/assignkit/internal/kafka/embedded"
+	"github.com/assignkit/assignkit/internal/testkit/showcase"
 )
 
 // embeddedCluster starts a cluster in this process, with sample orders. Your own
 // program does not need this file.
 func embeddedCluster() (addrs []string, stop func()) {
-	ctx := context.Background()
-	cluster, err := embedded.Start(ctx, embedded.Options{})
-	if err != nil {
-		log.Fatal(err)
-	}
-	for _, topic := range []string{ordersTopic, retryTopic, deadTopic} {
-		if err := cluster.Create(ctx, embedded.Topic{Name: topic, Partitions: 1}); err != nil {
-			log.Fatal(err)
-		}
-	}
+	cluster := showcase.MustCluster(embedded.Topic{Name: ordersTopic, Partitions: 1},
+		embedded.Topic{Name: retryTopic, Partitions: 1}, embedded.Topic{Name: deadTopic, Partitions: 1})
+
 	var orders []*sarama.ProducerMessage
 	for _, order := range []string{"apple", "flaky", "", "broken", "pear"} {
 		orders = append(orders, &sarama.ProducerMessage{Topic: ordersTopic, Value: sarama.StringEncoder(order)})
 	}
-	conf := cluster.Config("shop")
-	conf.Producer.Return.Successes = true
-	if err := cluster.Send(conf, orders); err != nil {
+	if err := cluster.Send(cluster.Config("shop"), orders); err != nil {
 		log.Fatal(err)
 	}
 	return cluster.Addrs(), cluster.Close

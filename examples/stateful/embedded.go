@@ -27,14 +27,11 @@ func show(ctx context.Context, out io.Writer) error {
 		return err
 	}
 	defer func() { _ = os.RemoveAll(dir) }()
-	cluster, err := embedded.Start(ctx, embedded.Options{})
+	cluster, err := showcase.Cluster(ctx, embedded.Topic{Name: "orders", Partitions: 4})
 	if err != nil {
 		return err
 	}
 	defer cluster.Close()
-	if err := cluster.Create(ctx, embedded.Topic{Name: "orders", Partitions: 4}); err != nil {
-		return err
-	}
 	s := &stage{out: out, dir: dir, cluster: cluster}
 	return errors.Join(s.play(ctx), s.total())
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/assignkit/assignkit/consumer"
 	"github.com/assignkit/assignkit/internal/kafka/embedded"
+	"github.com/assignkit/assignkit/internal/testkit/showcase"
 )
 
 // movements are the demo's records.
@@ -23,15 +24,11 @@ var movements = []struct {
 // show runs the application on an in-process cluster. Your own program does not
 // need this file.
 func show(ctx context.Context, out io.Writer) error {
-	cluster, err := embedded.Start(ctx, embedded.Options{})
+	cluster, err := showcase.Cluster(ctx, embedded.Topic{Name: "movements", Partitions: 2})
 	if err != nil {
 		return err
 	}
 	defer cluster.Close()
-
-	if err := cluster.Create(ctx, embedded.Topic{Name: "movements", Partitions: 2}); err != nil {
-		return err
-	}
 	if err := produce(cluster); err != nil {
 		return err
 	}
@@ -64,20 +61,11 @@ func show(ctx context.Context, out io.Writer) error {
 
 func produce(cluster *embedded.Cluster) error {
 	conf := cluster.Config("warehouse")
-	conf.Producer.Return.Successes = true
 	conf.Producer.Partitioner = sarama.NewManualPartitioner
-	producer, err := sarama.NewSyncProducer(cluster.Addrs(), conf)
-	if err != nil {
-		return err
+	records := make([]*sarama.ProducerMessage, len(movements))
+	for i, m := range movements {
+		records[i] = showcase.Message("movements", m.article, strconv.Itoa(m.n))
+		records[i].Partition = m.partition
 	}
-	defer func() { _ = producer.Close() }() // every record was acknowledged
-	for _, m := range movements {
-		record := &sarama.ProducerMessage{
-			Topic: "movements", Partition: m.partition, Key: sarama.StringEncoder(m.article), Value: sarama.StringEncoder(strconv.Itoa(m.n)),
-		}
-		if _, _, err := producer.SendMessage(record); err != nil {
-			return err
-		}
-	}
-	return nil
+	return cluster.Send(conf, records)
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/assignkit/assignkit/consumer"
 	"github.com/assignkit/assignkit/internal/kafka/embedded"
+	"github.com/assignkit/assignkit/internal/testkit/showcase"
 	"github.com/assignkit/assignkit/plugin"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -40,13 +41,7 @@ func showMembers(ctx context.Context, catalog *plugin.Catalog, plugin string, to
 			return nil, nil, err
 		}
 
-		result := make(chan error, 1)
-		go func() { result <- started.run(ctx) }()
-		stop := func() error {
-			started.Stop()
-			return <-result
-		}
-		return started, stop, nil
+		return started, showcase.Go(started.Consumer, func() error { return started.run(ctx) }), nil
 	}
 
 	// Alone, the first member reads all records.

@@ -2,6 +2,8 @@
 package showcase
 
 import (
+	"context"
+	"log"
 	"log/slog"
 	"time"
 
@@ -10,6 +12,29 @@ import (
 	"github.com/assignkit/assignkit/consumer"
 	"github.com/assignkit/assignkit/internal/kafka/embedded"
 )
+
+// Cluster starts an in-process cluster that has the topics. The caller must
+// close it.
+func Cluster(ctx context.Context, topics ...embedded.Topic) (*embedded.Cluster, error) {
+	cluster, err := embedded.Start(ctx, embedded.Options{})
+	if err != nil {
+		return nil, err
+	}
+	if err := cluster.Create(ctx, topics...); err != nil {
+		cluster.Close()
+		return nil, err
+	}
+	return cluster, nil
+}
+
+// MustCluster is like [Cluster], but ends the program after an error.
+func MustCluster(topics ...embedded.Topic) *embedded.Cluster {
+	cluster, err := Cluster(context.Background(), topics...)
+	if err != nil {
+		log.Fatal(err)
+	}
+	return cluster
+}
 
 // Start creates a consumer that rebalances quickly and logs nothing. It calls
 // the run function with that consumer on a new goroutine. The returned function
@@ -24,12 +49,18 @@ func Start(cfg consumer.Config, run func(*consumer.Consumer) error) (
 	if err != nil {
 		return nil, nil, err
 	}
+	return c, Go(c, func() error { return run(c) }), nil
+}
+
+// Go calls run, which runs the consumer, on a new goroutine. The returned
+// function stops the consumer and returns run's error. Call it only once.
+func Go(c *consumer.Consumer, run func() error) (stop func() error) {
 	result := make(chan error, 1)
-	go func() { result <- run(c) }()
-	return c, func() error {
+	go func() { result <- run() }()
+	return func() error {
 		c.Stop()
 		return <-result
-	}, nil
+	}
 }
 
 // Message returns a record for [Produce].
@@ -43,7 +74,5 @@ func Produce(cluster *embedded.Cluster, n int, record func(i int) *sarama.Produc
 	for i := range messages {
 		messages[i] = record(i)
 	}
-	conf := cluster.Config("shop")
-	conf.Producer.Return.Successes = true
-	return cluster.Send(conf, messages)
+	return cluster.Send(cluster.Config("shop"), messages)
 }
