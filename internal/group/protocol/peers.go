@@ -2,7 +2,6 @@ package protocol
 
 import (
 	"encoding/binary"
-	"fmt"
 	"net/netip"
 
 	"github.com/assignkit/assignkit/internal/group/nudge"
@@ -36,13 +35,6 @@ func (p *Peers) size() int {
 		size += addrSize(a)
 	}
 	return size
-}
-
-func (p *Peers) check() error {
-	if len(p.Addrs) > MaxPeers {
-		return fmt.Errorf("%d peers; the maximum is %d: %w", len(p.Addrs), MaxPeers, ErrLimit)
-	}
-	return nil
 }
 
 func appendAddr(b []byte, a netip.AddrPort) []byte {

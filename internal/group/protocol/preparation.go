@@ -43,11 +43,8 @@ func (u *UserData) encodePreparation() (b []byte, err error) {
 	return b, err
 }
 
-func appendFlagAndLists(b []byte, tag byte, flag bool, lists ...[]strategy.TopicPartitions) ([]byte, error) {
-	value := []byte{0}
-	if flag {
-		value[0] = 1
-	}
+func appendFlagAndLists(b []byte, tag byte, is bool, lists ...[]strategy.TopicPartitions) ([]byte, error) {
+	value := []byte{flag(is)}
 	for _, list := range lists {
 		_, topics, err := sizePartitions(list)
 		if err != nil {

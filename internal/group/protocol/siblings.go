@@ -42,11 +42,7 @@ func (u *UserData) encodeSiblings() ([]byte, error) {
 // siblings reads entries to the end of the data.
 func (r *reader) siblings(shared *pool) (list []Sibling) {
 	for r.left() > 0 && r.err == nil {
-		start := r.at
-		s := Sibling{Member: string(r.text("sibling"))}
-		if err := checkLabel("member", s.Member); err != nil {
-			r.fail("sibling", start, err)
-		}
+		s := Sibling{Member: r.labelValue("sibling")}
 		s.Generation = r.int32("sibling")
 		s.Partitions = r.partitions("sibling", shared)
 		list = append(list, s)

@@ -284,8 +284,8 @@ func (u *UserData) measure() (sizes userDataSizes, err error) {
 		sizes.framework += itemHead + size
 	}
 	if u.Peers != nil {
-		if err := u.Peers.check(); err != nil {
-			return sizes, err
+		if n := len(u.Peers.Addrs); n > MaxPeers {
+			return sizes, fmt.Errorf("%d peers; the maximum is %d: %w", n, MaxPeers, ErrLimit)
 		}
 		sizes.framework += itemHead + u.Peers.size()
 	}

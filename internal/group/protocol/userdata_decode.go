@@ -145,18 +145,20 @@ func (u *UserData) item(tag uint8, value *reader, shared *pool) {
 	case tagBaselines:
 		u.Baselines = value.baselines()
 	case tagPolicy:
-		start := value.at
-		u.Policy = string(value.text("policy"))
-		if err := checkLabel("policy", u.Policy); err != nil {
-			value.fail("policy", start, err)
-		}
+		u.Policy = value.labelValue("policy")
 	case tagRack:
-		start := value.at
-		u.Rack = string(value.text("rack"))
-		if err := checkLabel("rack", u.Rack); err != nil {
-			value.fail("rack", start, err)
-		}
+		u.Rack = value.labelValue("rack")
 	}
+}
+
+// labelValue reads a text that has the limits of a label's value.
+func (r *reader) labelValue(field string) string {
+	at := r.at
+	value := string(r.text(field))
+	if err := checkLabel(field, value); err != nil {
+		r.fail(field, at, err)
+	}
+	return value
 }
 
 // labels reads labels to the end of the data.
