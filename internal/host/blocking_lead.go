@@ -56,9 +56,6 @@ func (h *Host) Warning(r *Result) string {
 // their likely causes.
 func (h *Host) unassigned(r *Result) diagnose.Unassigned {
 	var suspects diagnose.Suspects
-	h.Guard("listing an assignor's inputs", func() error {
-		suspects = diagnose.SuspectsOf(h.Chain)
-		return nil
-	})
+	h.Contain("listing an assignor's inputs", func() { suspects = diagnose.SuspectsOf(h.Chain) })
 	return diagnose.UnassignedOf(r.Group, &r.Assignment, suspects.After(r.Failures))
 }

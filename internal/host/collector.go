@@ -11,6 +11,7 @@ import (
 
 	"github.com/assignkit/assignkit/internal/group/workload"
 	"github.com/assignkit/assignkit/internal/host/signals"
+	"github.com/assignkit/assignkit/internal/wait"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -45,12 +46,12 @@ type Collector struct {
 	mu       sync.Mutex
 	leads    bool               // measuring starts only while this is true
 	stop     context.CancelFunc // stops the measuring goroutine; nil if it is not running
-	wake     chan struct{}      // requests an immediate measurement from that goroutine
+	wake     wait.Signal        // requests an immediate measurement from that goroutine
 	scope    signals.Scope      // what to measure; setScopeLocked keeps store and rates in step with it
 	assignor hostedAssignor     // that of the latest round, whose signals the scope has
 	store    *signals.Store
 	rates    *signals.Rates
-	failing  map[string]error // the current error of each failing signal
+	failing  map[string]error // the result of the latest measurement of each signal; nil after a success
 	changed  chan struct{}    // closed and replaced when a value arrives or a measurement ends
 
 	slowMembers map[workload.Writer]slowMember
@@ -131,7 +132,7 @@ func (c *Collector) joining() {
 	defer c.mu.Unlock()
 	c.stable = nil
 	if c.stop != nil && c.measuring == nil {
-		c.wakeLocked()
+		c.wake.Notify()
 	}
 }
 
@@ -161,7 +162,7 @@ func (c *Collector) assigned(p *Result) {
 		c.mayResume = c.mayResume && p.AwaitsSignal()
 		// Dry runs follow measurements, and that of the late values has ended.
 		if c.arrived && c.measuring == nil {
-			c.wakeLocked()
+			c.wake.Notify()
 		}
 	}
 }
@@ -170,16 +171,9 @@ func (c *Collector) assigned(p *Result) {
 func (c *Collector) startLocked() {
 	if c.stop == nil {
 		ctx, cancel := context.WithCancel(c.ctx)
-		wake := make(chan struct{}, 1) // a stopped goroutine may still be receiving from the old channel
+		wake := wait.NewSignal() // a stopped goroutine may still be receiving from the old channel
 		c.stop, c.wake = cancel, wake
 		c.working.Go(func() { c.run(ctx, wake) })
-	}
-}
-
-func (c *Collector) wakeLocked() {
-	select {
-	case c.wake <- struct{}{}:
-	default:
 	}
 }
 
@@ -338,9 +332,6 @@ func (c *Collector) report(ctx context.Context, name string, err error) {
 	c.mu.Lock()
 	before := c.failing[name]
 	c.failing[name] = err
-	if err == nil {
-		delete(c.failing, name)
-	}
 	c.mu.Unlock()
 
 	if (before == nil) != (err == nil) {
@@ -355,6 +346,7 @@ func (c *Collector) Failing() []string {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(c.failing)), func(name string) bool {
-		return !slices.Contains(c.scope.OfPartitions, name) && !slices.Contains(c.scope.OfMembers, name)
+		measured := slices.Contains(c.scope.OfPartitions, name) || slices.Contains(c.scope.OfMembers, name)
+		return !measured || c.failing[name] == nil
 	})
 }

@@ -105,31 +105,16 @@ func (c *Collector) dryRun(
 // activeChanged reports whether the signal SignalActive has changed. Such a
 // change is deliberate, and is not measurement noise.
 func activeChanged(was, is *strategy.Group) bool {
-	for i := range is.Topics {
-		if !slices.Equal(is.Topics[i].Signals[strategy.SignalActive], was.Topics[i].Signals[strategy.SignalActive]) {
-			return true
-		}
-	}
-	return false
+	return !slices.EqualFunc(was.Topics, is.Topics, func(a, b strategy.Topic) bool {
+		return slices.Equal(a.Signals[strategy.SignalActive], b.Signals[strategy.SignalActive])
+	})
 }
 
 // countMoved counts the partitions in assignment a that have a different owner,
 // or no owner, in assignment b. The lists may be in any order.
 func countMoved(a, b *strategy.Assignment) (moved int) {
 	for id, list := range a.Members {
-		other := b.Members[id]
-		if partitionlist.Equal(list, other) {
-			continue
-		}
-
-		kept := partitionlist.ToMap(partitionlist.Sorted(other))
-		for _, tp := range list {
-			for _, p := range tp.Partitions {
-				if _, ok := slices.BinarySearch(kept[tp.Topic], p); !ok {
-					moved++
-				}
-			}
-		}
+		moved += strategy.Count(partitionlist.Difference(list, b.Members[id]))
 	}
 	return moved
 }

@@ -188,7 +188,7 @@ func (c *Collector) request(ctx context.Context, scope signals.Scope, r *Result,
 		}
 		c.cancel()
 	}
-	c.wakeLocked()
+	c.wake.Notify()
 	return c.begun + 1, true
 }
 

@@ -148,9 +148,6 @@ func (h *Host) Notify(r strategy.Received) (done <-chan struct{}) {
 	}
 
 	return h.Member.hooks.Add("OnAssignment", func() {
-		h.Guard("notifying an assignor", func() error {
-			describe.Notify(h.Chain, r)
-			return nil
-		})
+		h.Contain("notifying an assignor", func() { describe.Notify(h.Chain, r) })
 	})
 }

@@ -90,10 +90,7 @@ func (h *Host) NewWatch(timeout time.Duration, attrs ...any) *edit.Watch {
 // Signals returns the names of the signals that the assignor uses, with its
 // latest policy or the one that the watch has accepted. The watch may be nil.
 func (h *Host) Signals(watch *edit.Watch) (names []string) {
-	h.Guard("listing an assignor's signals", func() error {
-		names = slices.Clone(strategy.SignalsOf(h.Chain))
-		return nil
-	})
+	h.Contain("listing an assignor's signals", func() { names = slices.Clone(strategy.SignalsOf(h.Chain)) })
 
 	// Rounds use the accepted policy while an edit is pending or rejected, so
 	// its signals must still be measured.
@@ -110,6 +107,14 @@ func (h *Host) Guard(operation string, f func() error) {
 	if err := h.Member.opts.Call(f); err != nil {
 		h.report(slog.LevelError, operation+" failed", err)
 	}
+}
+
+// Contain calls application code that returns no error, and logs its panic.
+func (h *Host) Contain(operation string, f func()) {
+	h.Guard(operation, func() error {
+		f()
+		return nil
+	})
 }
 
 // report logs a problem that may recur, within the member's limit. It adds the

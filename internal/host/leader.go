@@ -90,27 +90,20 @@ func (h *Host) Assign(ctx context.Context, req Request) (*Result, error) {
 
 	// The guarded steps call the application's code too. Their panics are only
 	// logged, as the assignment is valid without them.
-	h.Guard("listing an assignor's inputs", func() error {
-		result.Missing = h.inputs.Missing(h.reads(), req.Group)
-		return nil
-	})
+	h.Contain("listing an assignor's inputs", func() { result.Missing = h.inputs.Missing(h.reads(), req.Group) })
 	if result.AwaitsSignal() { // also if the assignor has not declared the signal
 		result.Missing = append(result.Missing, diagnose.SpreadInput)
 	}
-	h.Guard("looking for an assignor's constraints", func() error {
+	h.Contain("looking for an assignor's constraints", func() {
 		// The encoded assignments can then block the group's conversion to the
 		// consumer protocol, whose assignor would replace this one.
 		req.Join.AssignedBy(h.Chain)
-		return nil
 	})
 
 	// Plan the hand-overs, and look for units (partitions that belong together)
 	// that have several owners.
 	result.Sent, result.Hints = r.Arrange(ctx, result.Decision)
-	h.Guard("looking for split units", func() error {
-		result.Split = r.NewSplit(ctx, result.Decision, &h.splits)
-		return nil
-	})
+	h.Contain("looking for split units", func() { result.Split = r.NewSplit(ctx, result.Decision, &h.splits) })
 
 	if len(result.Missing) > 0 {
 		result.logger().Warn(diagnose.MissingMessage, "inputs", result.Missing)
@@ -172,10 +165,7 @@ func (h *Host) reportFailure(f describe.Failure) {
 		h.Member.opts.OnFailure(f.Failure)
 	}
 	if f.OnFailure != nil {
-		h.Guard("calling OnFailure", func() error {
-			f.OnFailure(f.Failure)
-			return nil
-		})
+		h.Contain("calling OnFailure", func() { f.OnFailure(f.Failure) })
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 	"github.com/assignkit/assignkit/internal/call"
 	"github.com/assignkit/assignkit/internal/host/describe"
 	"github.com/assignkit/assignkit/internal/host/round"
+	"github.com/assignkit/assignkit/internal/wait"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -63,10 +64,8 @@ func (h *Host) followStart(ctx context.Context) {
 	stalls := h.ReportStartFailure(ctx, err)
 	for stalls && h.Member.opts.OnPluginProblem != nil {
 		h.reportPlugins(err)
-		select {
-		case <-ctx.Done():
+		if !wait.Sleep(ctx, pluginCheckInterval) {
 			return
-		case <-time.After(pluginCheckInterval):
 		}
 		stalls = start(ctx, h.Chain.Links[0].Plugins()) != nil
 	}

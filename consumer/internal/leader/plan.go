@@ -24,10 +24,7 @@ type Plan struct {
 func newPlan(assignor *host.Host, decided *host.Result, specOf func(strategy.Assignor) string) *Plan {
 	// The protocol name stays if describing the assignor panics.
 	p := &Plan{Result: decided, Spec: assignor.Name(), assignor: assignor}
-	assignor.Guard("describing an assignor", func() error {
-		p.noteDecider(specOf)
-		return nil
-	})
+	assignor.Contain("describing an assignor", func() { p.noteDecider(specOf) })
 	return p
 }
 

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/assignkit/assignkit/internal/host/round"
+	"github.com/assignkit/assignkit/internal/partitionlist"
+	"github.com/assignkit/assignkit/internal/wait"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -140,10 +142,8 @@ func (w *Watch) tryAsFollower(ctx context.Context, dry *dryRun, v version) {
 		// An edit is not blamed for partitions that the leader leaves unread
 		// too.
 		dry.assigned = partitionSet{}
-		for _, tp := range g.Assigned {
-			for _, p := range tp.Partitions {
-				dry.assigned[strategy.TopicPartition{Topic: tp.Topic, Partition: p}] = true
-			}
+		for _, p := range partitionlist.Flatten(g.Assigned) {
+			dry.assigned[p] = true
 		}
 		w.tryUnmeasured(ctx, dry, &round.Round{Group: g.Group}, v)
 	case errors.Is(err, ErrNoGroup): // no dry run is possible, so only earlier rejections stand
@@ -235,9 +235,7 @@ func (w *Watch) AwaitComplete(ctx context.Context, limit time.Duration) {
 			return
 		}
 
-		select {
-		case <-ctx.Done():
-		case <-time.After(watchInterval / 5):
+		if wait.Sleep(ctx, watchInterval/5) {
 			v = w.read()
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/assignkit/assignkit/internal/host/describe"
 	"github.com/assignkit/assignkit/internal/host/diagnose"
 	"github.com/assignkit/assignkit/internal/host/round"
+	"github.com/assignkit/assignkit/internal/wait"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -44,7 +45,7 @@ type Watch struct {
 	chain   *describe.Chain
 	timeout time.Duration
 	log     func() *slog.Logger
-	wake    chan struct{}
+	wake    wait.Signal
 
 	mu      sync.Mutex // guards all fields below; it is never held during a dry run
 	edits   edits
@@ -105,7 +106,7 @@ type Lead struct {
 // or 0 for none.
 func NewWatch(chain *describe.Chain, timeout time.Duration, log func() *slog.Logger) *Watch {
 	w := &Watch{
-		chain: chain, timeout: timeout, log: log, wake: make(chan struct{}, 1), calls: new(atomic.Int32),
+		chain: chain, timeout: timeout, log: log, wake: wait.NewSignal(), calls: new(atomic.Int32),
 		cancel: func() {}, release: func() {},
 	}
 	w.edits = newEdits(w.read())
@@ -256,7 +257,7 @@ func (w *Watch) Assigned(l *Lead) {
 
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	defer w.notify()
+	defer w.wake.Notify()
 	w.cancel()
 
 	w.lead = l
@@ -301,14 +302,7 @@ func (w *Watch) Measured() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.measured = true
-	w.notify()
-}
-
-func (w *Watch) notify() {
-	select {
-	case w.wake <- struct{}{}:
-	default:
-	}
+	w.wake.Notify()
 }
 
 // Run calls Check until ctx ends: at intervals, and after each assignment or

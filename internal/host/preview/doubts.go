@@ -86,10 +86,5 @@ func (h *Hooks) finish(ctx context.Context, m *strategy.Member) error {
 	if err != nil {
 		return err
 	}
-	release, err := h.takeTurn(ctx, own)
-	if err != nil {
-		return err
-	}
-	release()
-	return nil
+	return h.takeTurn(ctx, own, nil)
 }

@@ -132,17 +132,13 @@ func (h *Hooks) UserData(ctx context.Context, m *strategy.Member) ([]byte, error
 // ask calls the UserData hook, after giving a shared instance the state of own.
 // A hook that fails yields nil data and no error; see [Hooks].
 func (h *Hooks) ask(ctx context.Context, m *strategy.Member, own *member) ([]byte, error) {
-	release, err := h.takeTurn(ctx, own)
-	if err != nil {
-		return nil, err
-	}
-	defer release()
-
 	var data []byte
 	instance, topics := own.instance, slices.Clone(m.Topics)
-	err = h.call(ctx, "UserData", "getting an assignor's user data", func() (err error) {
-		data, err = describe.JoinData(instance, topics)
-		return err
+	err := h.takeTurn(ctx, own, func() error {
+		return h.call(ctx, "UserData", "getting an assignor's user data", func() (err error) {
+			data, err = describe.JoinData(instance, topics)
+			return err
+		})
 	})
 	if err != nil {
 		return nil, err // the abandoned hook may still write data
@@ -197,12 +193,7 @@ func (h *Hooks) Lead(ctx context.Context, g *strategy.Group) (context.Context, e
 	}
 
 	// The turn leaves the shared instance with the leader's last assignment.
-	release, err := h.takeTurn(ctx, own)
-	if err != nil {
-		return nil, err
-	}
-	release()
-	return ctx, nil
+	return ctx, h.takeTurn(ctx, own, nil)
 }
 
 // Restart closes a static member's instance, whose state a real restart would
@@ -307,26 +298,23 @@ func (h *Hooks) startPlugin(ctx context.Context) {
 	}
 }
 
-// takeTurn locks a shared instance for one member until release, and gives it
-// that member's state by calling OnAssignment. It does nothing if each member
-// has its own instance.
-func (h *Hooks) takeTurn(ctx context.Context, own *member) (release func(), err error) {
-	if h.factory != nil {
-		return func() {}, nil
+// takeTurn locks a shared instance for one member, gives it that member's state
+// by calling OnAssignment, and then calls use, unless that is nil. If each
+// member has its own instance, takeTurn only calls use.
+func (h *Hooks) takeTurn(ctx context.Context, own *member, use func() error) (err error) {
+	if h.factory == nil {
+		select {
+		case turn <- struct{}{}:
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+		defer func() { <-turn }()
+		err = h.notify(ctx, own)
 	}
-	select {
-	case turn <- struct{}{}:
-	case <-ctx.Done():
-		return nil, ctx.Err()
+	if err != nil || use == nil {
+		return err
 	}
-
-	release = func() { <-turn }
-	err = h.notify(ctx, own)
-	if err != nil {
-		release()
-		return nil, err
-	}
-	return release, nil
+	return use()
 }
 
 func (h *Hooks) notify(ctx context.Context, own *member) error {

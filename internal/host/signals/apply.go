@@ -1,7 +1,7 @@
 package signals
 
 import (
-	"cmp"
+	"maps"
 	"slices"
 
 	"github.com/assignkit/assignkit/strategy"
@@ -74,10 +74,9 @@ func (s *Store) Apply(now Time, group *strategy.Group) []Missing {
 	}
 
 	var out []Missing
-	for _, m := range missing {
-		out = append(out, *m)
+	for _, signal := range slices.Sorted(maps.Keys(missing)) {
+		out = append(out, *missing[signal])
 	}
-	slices.SortFunc(out, func(a, b Missing) int { return cmp.Compare(a.Signal, b.Signal) })
 	return out
 }
 

@@ -1,6 +1,7 @@
 package signals
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"math"
@@ -36,9 +37,7 @@ func Complete(s *strategy.Signals, host string, rebalance time.Duration) error {
 		seen[signal.Name] = true
 	}
 
-	if s.Interval == 0 {
-		s.Interval = 30 * time.Second
-	}
+	s.Interval = cmp.Or(s.Interval, 30*time.Second)
 
 	// By default, a value stays usable until the second measurement after it.
 	twoIntervals := s.Interval + min(s.Interval, math.MaxInt64-s.Interval) // capped, so that it cannot overflow
@@ -51,9 +50,7 @@ func Complete(s *strategy.Signals, host string, rebalance time.Duration) error {
 		{"Timeout", &s.Timeout, max(time.Millisecond, min(time.Second, rebalance/6))},
 		{"MaxAge", &s.MaxAge, twoIntervals},
 	} {
-		if *field.value == 0 {
-			*field.value = field.preset
-		}
+		*field.value = cmp.Or(*field.value, field.preset)
 		if *field.value < time.Millisecond {
 			errs = append(errs,
 				fmt.Errorf("%s: Signals.%s is %v; the minimum is %v", host, field.name, *field.value, time.Millisecond))
@@ -62,9 +59,7 @@ func Complete(s *strategy.Signals, host string, rebalance time.Duration) error {
 
 	// HoldDown has no minimum, because a negative value means that signals
 	// trigger no rebalance.
-	if s.HoldDown == 0 {
-		s.HoldDown = 5 * time.Minute
-	}
+	s.HoldDown = cmp.Or(s.HoldDown, 5*time.Minute)
 	return errors.Join(errs...)
 }
 

@@ -23,31 +23,17 @@ type Scope struct {
 // Topics matter only if other has partition signals, and members only if it has
 // member signals.
 func (s *Scope) Has(other *Scope) bool {
-	for _, name := range other.OfPartitions {
-		if !slices.Contains(s.OfPartitions, name) {
-			return false
-		}
-	}
-	for _, name := range other.OfMembers {
-		if !slices.Contains(s.OfMembers, name) {
-			return false
-		}
-	}
+	counts, ids := s.counts(), s.ids()
+	lacksTopic := func(t strategy.Topic) bool { return counts[t.Name] != t.Partitions }
+	lacksMember := func(m strategy.Member) bool { return !ids[m.ID] }
+	hasTopics := len(other.OfPartitions) == 0 || !slices.ContainsFunc(other.Topics, lacksTopic)
+	hasMembers := len(other.OfMembers) == 0 || !slices.ContainsFunc(other.Members, lacksMember)
+	return hasTopics && hasMembers && containsAll(s.OfPartitions, other.OfPartitions) &&
+		containsAll(s.OfMembers, other.OfMembers)
+}
 
-	counts := s.counts()
-	for i := range other.Topics {
-		if t := &other.Topics[i]; len(other.OfPartitions) > 0 && counts[t.Name] != t.Partitions {
-			return false
-		}
-	}
-
-	ids := s.ids()
-	for i := range other.Members {
-		if len(other.OfMembers) > 0 && !ids[other.Members[i].ID] {
-			return false
-		}
-	}
-	return true
+func containsAll(names, wanted []string) bool {
+	return !slices.ContainsFunc(wanted, func(name string) bool { return !slices.Contains(names, name) })
 }
 
 func (s *Scope) counts() map[string]int32 {
@@ -67,9 +53,9 @@ func (s *Scope) ids() map[string]bool {
 }
 
 // A Store holds the latest measurements within its [Scope], and none outside
-// it. A topic's list of readings is either nil or has one for each partition.
-// The scope, counts and ids are replaced together and never modified, so clones
-// share them.
+// it. Each of the scope's signals has a map of readings. A topic's list of
+// readings is either nil or has one for each partition. The scope, counts and
+// ids are replaced together and never modified, so clones share them.
 type Store struct {
 	maxAge     time.Duration
 	scope      Scope
@@ -98,29 +84,25 @@ func New(maxAge time.Duration) *Store {
 // its existing partitions keep their values.
 func (s *Store) Narrow(scope Scope) {
 	s.scope = scope
-	counts, ids := scope.counts(), scope.ids()
-	s.counts, s.ids = counts, ids
+	s.counts, s.ids = scope.counts(), scope.ids()
 
-	for name, topics := range s.partitions {
-		if !slices.Contains(scope.OfPartitions, name) {
-			delete(s.partitions, name)
-			continue
-		}
-		for topic, list := range topics {
-			if n := int(counts[topic]); n == 0 {
-				delete(topics, topic)
-			} else {
-				topics[topic] = resized(list, n)
+	partitions := s.partitions
+	s.partitions = map[string]map[string][]reading{}
+	for _, name := range scope.OfPartitions {
+		s.partitions[name] = make(map[string][]reading, len(partitions[name]))
+		for topic, list := range partitions[name] {
+			if n := int(s.counts[topic]); n > 0 {
+				s.partitions[name][topic] = resized(list, n)
 			}
 		}
 	}
 
-	for name, members := range s.members {
-		if !slices.Contains(scope.OfMembers, name) {
-			delete(s.members, name)
-			continue
-		}
-		maps.DeleteFunc(members, func(id string, _ reading) bool { return !ids[id] })
+	members := s.members
+	s.members = map[string]map[string]reading{}
+	for _, name := range scope.OfMembers {
+		s.members[name] = map[string]reading{}
+		maps.Copy(s.members[name], members[name])
+		maps.DeleteFunc(s.members[name], func(id string, _ reading) bool { return !s.ids[id] })
 	}
 }
 
@@ -183,13 +165,9 @@ func (s *Store) Follow(scope Scope, other *Store) {
 	for _, name := range scope.OfMembers {
 		wasInScope := slices.Contains(was.OfMembers, name)
 		for id, r := range other.members[name] {
-			if wasInScope && ids[id] || !s.ids[id] {
-				continue
+			if s.ids[id] && (!wasInScope || !ids[id]) {
+				s.members[name][id] = r
 			}
-			if s.members[name] == nil {
-				s.members[name] = map[string]reading{}
-			}
-			s.members[name][id] = r
 		}
 	}
 }
@@ -223,10 +201,6 @@ func (s *Store) PutPartition(now Time, signal string, p strategy.TopicPartition,
 // list returns a topic's readings for writing, and creates them if necessary.
 func (s *Store) list(signal, topic string) []reading {
 	topics := s.partitions[signal]
-	if topics == nil {
-		topics = map[string][]reading{}
-		s.partitions[signal] = topics
-	}
 	if topics[topic] == nil {
 		topics[topic] = make([]reading, s.counts[topic])
 	}
@@ -246,23 +220,19 @@ func (s *Store) PutTopics(now Time, signal string, values map[string][]float64) 
 	for i := range s.scope.Topics {
 		t := &s.scope.Topics[i]
 		list, ok := values[t.Name]
-		switch {
+		switch invalid := slices.IndexFunc(list, func(x float64) bool { return check(x) != nil }); {
 		case !ok:
 			errs = append(errs, fmt.Errorf("no values for topic %s", t.Name))
-			continue
 		case len(list) != int(t.Partitions):
 			errs = append(errs, fmt.Errorf("%d numbers for the %d partitions of topic %s: %w",
 				len(list), t.Partitions, t.Name, errLength))
-			continue
-		}
-		if p := slices.IndexFunc(list, func(x float64) bool { return check(x) != nil }); p >= 0 {
-			errs = append(errs, fmt.Errorf("partition %d of topic %s: %w", p, t.Name, check(list[p])))
-			continue
-		}
-
-		to := s.list(signal, t.Name)
-		for p, x := range list {
-			to[p] = reading{x, now, true}
+		case invalid >= 0:
+			errs = append(errs, fmt.Errorf("partition %d of topic %s: %w", invalid, t.Name, check(list[invalid])))
+		default:
+			to := s.list(signal, t.Name)
+			for p, x := range list {
+				to[p] = reading{x, now, true}
+			}
 		}
 	}
 	return errors.Join(few(errs)...)
@@ -275,23 +245,19 @@ func (s *Store) PutMembers(now Time, signal string, values map[string]float64) e
 	if !slices.Contains(s.scope.OfMembers, signal) {
 		return nil
 	}
-	if s.members[signal] == nil {
-		s.members[signal] = map[string]reading{}
-	}
 
 	var errs []error
 	for i := range s.scope.Members {
 		id := s.scope.Members[i].ID
 		x, ok := values[id]
-		if !ok {
+		switch err := check(x); {
+		case !ok:
 			errs = append(errs, fmt.Errorf("no value for member %s", id))
-			continue
-		}
-		if err := check(x); err != nil {
+		case err != nil:
 			errs = append(errs, fmt.Errorf("member %s: %w", id, err))
-			continue
+		default:
+			s.members[signal][id] = reading{x, now, true}
 		}
-		s.members[signal][id] = reading{x, now, true}
 	}
 	return errors.Join(few(errs)...)
 }

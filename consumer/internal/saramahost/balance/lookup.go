@@ -29,10 +29,9 @@ var errNotListed = errors.New("the coordinator does not list the group yet")
 // unless the assignor declares one of the inputs.
 func lookUp[T any](s *Strategy, what string, attempt func() (T, error), inputs ...string) (T, error) {
 	needed := false
-	s.Host.Guard("listing an assignor's inputs", func() error {
+	s.Host.Contain("listing an assignor's inputs", func() {
 		declared := strategy.InputsOf(s.Host.Chain)
 		needed = slices.ContainsFunc(inputs, func(input string) bool { return slices.Contains(declared, input) })
-		return nil
 	})
 
 	ctx, cancel := context.WithTimeout(context.Background(), cmp.Or(s.Timeout, host.DefaultTimeout))
