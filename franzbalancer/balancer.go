@@ -178,7 +178,7 @@ func (b *balancer) OnNewClient(cl *kgo.Client) {
 	instance, _ := cl.OptValue(kgo.InstanceID).(string)
 	c.Static = instance != ""
 	if c.Group != "" {
-		c.Describe = describer{client: cl, group: c.Group, assignor: b.host.Name()}.describe
+		c.Describe = cluster{client: cl, group: c.Group}.describe
 	}
 	b.leadAgain = sync.OnceFunc(cl.ForceRebalance)
 

@@ -17,7 +17,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A cluster implements [host.Cluster] on the application's client.
+// A cluster implements [host.Cluster] on the application's client. It also
+// describes the group.
 type cluster struct {
 	client *kgo.Client
 	group  string

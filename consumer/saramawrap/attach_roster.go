@@ -42,11 +42,9 @@ func (r *receipt) matches(generation int32, claims map[string][]int32) bool {
 	return slices.Contains(claims[first.Topic], first.Partitions[0])
 }
 
-func (r *receipt) topics() (names []string) {
-	for _, t := range r.Partitions {
-		names = append(names, t.Topic)
-	}
-	return names
+// hasTopic reports whether the receipt has partitions of a matching topic.
+func (r *receipt) hasTopic(matches func(topic string) bool) bool {
+	return slices.ContainsFunc(r.Partitions, func(t strategy.TopicPartitions) bool { return matches(t.Topic) })
 }
 
 // A roster follows the assignments of an attachment's members, and what they
@@ -54,14 +52,19 @@ func (r *receipt) topics() (names []string) {
 // roster tells them apart by their topics. The zero value is ready to use. It
 // is safe for concurrent use.
 type roster struct {
-	mu          sync.Mutex
-	receipts    []receipt // those with partitions, oldest first
-	generation  int32     // of the latest assignment
-	assigned    int       // counts the assignments, so a join can tell if one came since the last
-	mayLead     bool      // the only assignment so far is a follower's, which a restarted static leader also gets
-	rebalancing bool      // a rebalance is announced or requested, so no join may be repeated
-	requested   bool      // no join has served the request yet; implies rebalancing
-	asking      bool      // joins have served such a request since the last assignment
+	mu         sync.Mutex
+	receipts   []receipt // those with partitions, oldest first
+	generation int32     // of the latest assignment
+	asking     bool      // joins have served a request for a rebalance since the last assignment
+	rosterState
+}
+
+// A rosterState is the part of a roster that decides what a join sends.
+type rosterState struct {
+	assigned    int  // counts the assignments, so a join can tell if one came since the last
+	mayLead     bool // the only assignment so far is a follower's, which a restarted static leader also gets
+	rebalancing bool // a rebalance is announced or requested, so no join may be repeated
+	requested   bool // no join has served the request yet; implies rebalancing
 }
 
 // noteAssignment adds a receipt in place of the earlier ones for its topics.
@@ -89,7 +92,7 @@ func (r *roster) noteAssignment(got receipt) {
 
 	// Receipts of the same generation belong to other members, and stay.
 	r.receipts = slices.DeleteFunc(r.receipts, func(old receipt) bool {
-		shared := slices.ContainsFunc(old.topics(), func(topic string) bool { return claims[topic] != nil })
+		shared := old.hasTopic(func(topic string) bool { return claims[topic] != nil })
 		return shared && old.Generation != got.Generation
 	})
 	r.receipts = append(r.receipts, got)
@@ -118,7 +121,7 @@ func (r *roster) last(name string, topics []string) (list []receipt) {
 
 		// A receipt with another topic belongs to a member with another
 		// subscription.
-		if slices.ContainsFunc(got.topics(), func(topic string) bool { return !slices.Contains(topics, topic) }) {
+		if got.hasTopic(func(topic string) bool { return !slices.Contains(topics, topic) }) {
 			continue
 		}
 		newest = cmp.Or(newest, got)
@@ -169,14 +172,8 @@ func (r *roster) forgetBefore(generation int32) {
 	r.receipts = slices.DeleteFunc(r.receipts, func(old receipt) bool { return old.Generation != generation })
 }
 
-// A rosterState is a consistent copy of a roster's fields of the same names.
-type rosterState struct {
-	assigned                        int
-	mayLead, rebalancing, requested bool
-}
-
 func (r *roster) state() rosterState {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return rosterState{assigned: r.assigned, mayLead: r.mayLead, rebalancing: r.rebalancing, requested: r.requested}
+	return r.rosterState
 }

@@ -234,7 +234,7 @@ func (o *ownership) resumeDeferred(
 			given[p] = u.start
 		}
 	}
-	o.deferred = nil
+	clear(o.deferred)
 }
 
 // noteUnchecked remembers the partitions' starts, and the commits that they
@@ -269,9 +269,6 @@ func (o *ownership) deferUnchecked(parts []strategy.TopicPartitions) {
 			continue
 		}
 
-		if o.deferred == nil {
-			o.deferred = map[strategy.TopicPartition]uncheckedStart{}
-		}
 		o.deferred[p] = u
 
 		if u.start != u.commit.Offset {

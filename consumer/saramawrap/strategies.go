@@ -189,15 +189,12 @@ func (o *Options) bridges(all *assignors, offered []sarama.BalanceStrategy) (lis
 
 	config := all.brokers.client.Config()
 	static := config.Consumer.Group.Member.UserData
-	names := map[string]bool{}
-	for _, s := range offered {
-		names[s.Name()] = true
-	}
 	for _, s := range balance.Configured(config) {
-		if !names[s.Name()] {
+		isSame := func(other sarama.BalanceStrategy) bool { return other.Name() == s.Name() }
+		if !slices.ContainsFunc(offered, isSame) {
 			list = append(list, bridge{BalanceStrategy: s, static: static, assignors: all})
+			offered = append(slices.Clip(offered), s)
 		}
-		names[s.Name()] = true
 	}
 	return list
 }
@@ -220,13 +217,11 @@ type bridge struct {
 
 // SupportedProtocols forwards an optional method, which embedding would hide
 // from Sarama.
-func (b bridge) SupportedProtocols() (list []sarama.RebalanceProtocol) {
-	for _, p := range []sarama.RebalanceProtocol{sarama.RebalanceProtocolCooperative, sarama.RebalanceProtocolEager} {
-		if balance.Supports(b.BalanceStrategy, p) {
-			list = append(list, p)
-		}
-	}
-	return list
+func (b bridge) SupportedProtocols() []sarama.RebalanceProtocol {
+	all := []sarama.RebalanceProtocol{sarama.RebalanceProtocolCooperative, sarama.RebalanceProtocolEager}
+	return slices.DeleteFunc(all, func(p sarama.RebalanceProtocol) bool {
+		return !balance.Supports(b.BalanceStrategy, p)
+	})
 }
 
 // ownData returns the user data that the strategy itself provides, if any.

@@ -1,16 +1,17 @@
 package leader
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"reflect"
 	"slices"
 
-	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer/internal/topics"
 	"github.com/assignkit/assignkit/internal/call"
 	"github.com/assignkit/assignkit/internal/group/protocol"
+	"github.com/assignkit/assignkit/internal/partitionlist"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -55,51 +56,40 @@ func checkAssignment(
 		return fmt.Errorf("the assignor failed: %w", err)
 	}
 
-	var have, want shares
+	var have, want [][]strategy.TopicPartition // each member's share
 	for _, m := range members {
 		held, err := protocol.DecodeAssignment(m.Assignment)
 		if err != nil {
 			return fmt.Errorf("decoding the assignment of %s failed: %w", m.ID, err)
 		}
-		have.add(held.Partitions)
-		want.add(fresh.Members[m.ID])
+		have = append(have, sorted(partitionlist.Flatten(held.Partitions)))
+		want = append(want, sorted(partitionlist.Flatten(fresh.Members[m.ID])))
 	}
-	have.sort()
-	want.sort()
+	slices.SortFunc(have, compareShares)
+	slices.SortFunc(want, compareShares)
 
 	switch {
-	case len(fresh.Unassigned) > 0, !slices.Equal(have.partitions, want.partitions):
+	case len(fresh.Unassigned) > 0, !slices.Equal(sorted(slices.Concat(have...)), sorted(slices.Concat(want...))):
 		return errors.New("the assigned partitions are not those of the topics")
-	case !slices.Equal(have.sizes, want.sizes):
+	case !slices.EqualFunc(have, want, func(a, b []strategy.TopicPartition) bool { return len(a) == len(b) }):
 		return errors.New("the assignor would change the balance")
 	// Sticky's grouping depends on what the members own. The group's
 	// description does not give it that, so its grouping is not compared.
-	case assignor.Name() != protocol.StickyName && !slices.EqualFunc(have.lists, want.lists, slices.Equal):
+	case assignor.Name() != protocol.StickyName && !slices.EqualFunc(have, want, slices.Equal):
 		return errors.New("the assignor would group the partitions differently")
 	}
 	return nil
 }
 
-// shares sums up an assignment, without saying who has what.
-type shares struct {
-	partitions []strategy.TopicPartition
-	sizes      []int
-	lists      [][]strategy.TopicPartition
+// sorted sorts the partitions in place, and returns them.
+func sorted(parts []strategy.TopicPartition) []strategy.TopicPartition {
+	slices.SortFunc(parts, strategy.TopicPartition.Compare)
+	return parts
 }
 
-func (s *shares) add(list []strategy.TopicPartitions) {
-	share := slices.SortedFunc(callbacks.Each(list), strategy.TopicPartition.Compare)
-	s.partitions = append(s.partitions, share...)
-	s.sizes = append(s.sizes, len(share))
-	s.lists = append(s.lists, share)
-}
-
-func (s *shares) sort() {
-	slices.SortFunc(s.partitions, strategy.TopicPartition.Compare)
-	slices.Sort(s.sizes)
-	slices.SortFunc(s.lists, func(a, b []strategy.TopicPartition) int {
-		return slices.CompareFunc(a, b, strategy.TopicPartition.Compare)
-	})
+// compareShares orders sorted shares by their size, and then by their content.
+func compareShares(a, b []strategy.TopicPartition) int {
+	return cmp.Or(len(a)-len(b), slices.CompareFunc(a, b, strategy.TopicPartition.Compare))
 }
 
 // IsPlain reports whether a is an eager range, roundrobin or sticky assignor,

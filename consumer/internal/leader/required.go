@@ -1,6 +1,7 @@
 package leader
 
 import (
+	"cmp"
 	"context"
 	"reflect"
 	"time"
@@ -27,10 +28,7 @@ const requirementLife = 15 * time.Second
 // need, or 0 if it has none. During a rebalance, and if the constraints cannot
 // be read, it returns its previous result. Any member may call it.
 func (p *Planner) Required(ctx context.Context, group *groupclient.Description) int {
-	last := p.required.Load()
-	if last == nil {
-		last = &requirement{}
-	}
+	last := cmp.Or(p.required.Load(), &requirement{})
 	h := p.opts.Member.Host(group.Assignor)
 	if h == nil || time.Since(last.at) < requirementLife && reflect.DeepEqual(group, last.group) {
 		return last.members

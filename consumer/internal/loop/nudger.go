@@ -2,6 +2,7 @@ package loop
 
 import (
 	"net/netip"
+	"slices"
 	"sync"
 	"time"
 
@@ -100,11 +101,7 @@ func (n *Nudger) learn(userData []byte) (nudged bool) {
 	}
 
 	n.keys[0], n.keys[1] = u.Peers.Key, n.keys[0]
-	for _, addr := range u.Peers.Addrs {
-		if addr != n.addr {
-			n.others = append(n.others, addr)
-		}
-	}
+	n.others = slices.DeleteFunc(u.Peers.Addrs, func(addr netip.AddrPort) bool { return addr == n.addr })
 	return nudge.Same(n.keys[0], n.unknown)
 }
 

@@ -70,10 +70,7 @@ func (s *server) assignForBroker(ctx context.Context, request *pipe.Request) ([]
 		assignment := decision.Assignment
 		if !assignment.Withholds() {
 			suspects := diagnose.SuspectsOf(s.assignor).After(failures)
-			unassigned := diagnose.UnassignedOf(group, &assignment, suspects)
-			if warning := unassigned.Warning(); warning != "" {
-				s.warn("%s", warning)
-			}
+			s.addWarning(diagnose.UnassignedOf(group, &assignment, suspects).Warning())
 			if len(failures) == 0 {
 				s.warnOfSplit(ctx, &next, decision)
 			}
@@ -93,9 +90,7 @@ func (s *server) assignForBroker(ctx context.Context, request *pipe.Request) ([]
 // warnOfSplit warns if the number of a group's split units has changed.
 func (s *server) warnOfSplit(ctx context.Context, last *round.Round, decision *round.Decision) {
 	last.Warn = func(message string, err error) { s.warn("%s: %v", message, err) }
-	if warning := last.NewSplit(ctx, decision, &s.splits).Warning(); warning != "" {
-		s.warn("%s", warning)
-	}
+	s.addWarning(last.NewSplit(ctx, decision, &s.splits).Warning())
 }
 
 // withoutRounds spares assignors the rounds of [strategy.Cooperative], as the
@@ -125,7 +120,5 @@ func (s *server) warnMissing(g *strategy.Group) {
 	if s.table.Table == nil { // nothing else supplies labels on a broker
 		reads = diagnose.WithoutDefaults(reads)
 	}
-	if missing := s.inputs.Missing(reads, g, append(hooks, strategy.InputDraining)...); len(missing) > 0 {
-		s.warn("%s", diagnose.MissingWarning(missing))
-	}
+	s.addWarning(diagnose.MissingWarning(s.inputs.Missing(reads, g, append(hooks, strategy.InputDraining)...)))
 }

@@ -53,9 +53,7 @@ func (s *server) assignForLeader(ctx context.Context, request *pipe.Request) ([]
 	if len(result.Failures) > 0 {
 		s.degraded = true
 	}
-	if warning := s.host.Warning(result); warning != "" {
-		s.warn("%s", warning)
-	}
+	s.addWarning(s.host.Warning(result))
 
 	userData, err := s.host.EncodeUserData(result)
 	list := assignments(request, &result.Assignment, userData)

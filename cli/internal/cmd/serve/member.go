@@ -52,7 +52,10 @@ func (s *server) respondToMember(ctx context.Context, body []byte) (response pip
 	}
 	slices.Sort(q.Topics)
 	if q.Kind == pipe.Assigned {
-		s.notify(q)
+		// Wait for the hook, because the jar restarts a process that hangs.
+		<-s.host.Notify(strategy.Received{
+			Group: q.Group, Member: q.Member, Generation: q.Generation, Partitions: q.Partitions, UserData: q.UserData,
+		})
 		response.Changed = s.host.Name() != protocol.StickyName && mayHaveChanged(q, self)
 	} else {
 		response.UserData, err = s.userData(q, self)
@@ -91,13 +94,6 @@ func (s *server) userData(q *pipe.MemberRequest, self *protocol.UserData) ([]byt
 		self.Policy = h.NewWatch(0).Reported()
 	}
 	return (&protocol.Joiner{Self: *self}).UserData()
-}
-
-// notify waits for the hook, as the jar restarts a process that hangs.
-func (s *server) notify(q *pipe.MemberRequest) {
-	<-s.host.Notify(strategy.Received{
-		Group: q.Group, Member: q.Member, Generation: q.Generation, Partitions: q.Partitions, UserData: q.UserData,
-	})
 }
 
 // mayHaveChanged reports whether a static member's metadata may differ from the

@@ -20,6 +20,7 @@ import (
 	"github.com/assignkit/assignkit/internal/host"
 	"github.com/assignkit/assignkit/internal/kafka/conn"
 	"github.com/assignkit/assignkit/internal/kafka/transport"
+	"github.com/assignkit/assignkit/internal/wait"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -85,10 +86,7 @@ func (n *topicNames) fill(ctx context.Context, topics []pipe.Topic) error {
 			return fmt.Errorf("looking up topic names: %w", err)
 		case err != nil:
 			cause = err
-			select {
-			case <-time.After(lookupPause):
-			case <-ctx.Done():
-			}
+			wait.Sleep(ctx, lookupPause)
 		}
 	}
 	return nil
@@ -240,9 +238,7 @@ func (n *topicNames) refreshRacks(ctx context.Context, topics []pipe.Topic) erro
 		if err := n.lookUp(ctx, ids); err != nil || !slices.ContainsFunc(topics, behind) {
 			return err
 		}
-		select {
-		case <-time.After(lookupPause):
-		case <-ctx.Done():
+		if !wait.Sleep(ctx, lookupPause) {
 			return errors.New("the metadata lacks new partitions")
 		}
 	}

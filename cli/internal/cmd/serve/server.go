@@ -16,6 +16,7 @@ import (
 	"github.com/assignkit/assignkit/internal/host"
 	"github.com/assignkit/assignkit/internal/host/describe"
 	"github.com/assignkit/assignkit/internal/host/diagnose"
+	"github.com/assignkit/assignkit/internal/wait"
 	"github.com/assignkit/assignkit/plugin"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -48,8 +49,12 @@ func (s *server) start(ctx context.Context) (*pipe.Greeting, error) {
 		return nil, &cmdutil.UsageError{Err: err}
 	}
 	s.host = member.Hosts[0]
-	if err := s.startPlugins(ctx); err != nil {
+	usable, err := s.host.StartPlugins(ctx)
+	if !usable {
 		return nil, err
+	}
+	if err != nil {
+		s.host.ReportStartFailure(ctx, err)
 	}
 
 	_, provides := strategy.As[strategy.UserDataProvider](s.assignor)
@@ -58,18 +63,6 @@ func (s *server) start(ctx context.Context) (*pipe.Greeting, error) {
 		Protocol: s.host.Name(), Cooperative: s.host.Cooperative,
 		Hooks: provides || listens, Polls: describe.CanChange(s.assignor),
 	}, nil
-}
-
-// startPlugins fails only if no assignor is usable.
-func (s *server) startPlugins(ctx context.Context) error {
-	usable, err := s.host.StartPlugins(ctx)
-	if !usable {
-		return err
-	}
-	if err != nil {
-		s.host.ReportStartFailure(ctx, err)
-	}
-	return nil
 }
 
 func (s *server) respond(ctx context.Context, body []byte) interface{ Encode() []byte } {
@@ -107,7 +100,14 @@ func (s *server) assign(ctx context.Context, body []byte) ([]pipe.Assignment, er
 }
 
 func (s *server) warn(format string, args ...any) {
-	s.warnings = append(s.warnings, fmt.Sprintf(format, args...))
+	s.addWarning(fmt.Sprintf(format, args...))
+}
+
+// addWarning adds a warning to the current response, unless it is empty.
+func (s *server) addWarning(warning string) {
+	if warning != "" {
+		s.warnings = append(s.warnings, warning)
+	}
 }
 
 // groupOf converts a request to a group. The topic names must be filled in
@@ -186,12 +186,7 @@ const minReloadPause, maxReloadPause = time.Second, 30 * time.Second
 // too long, as the plugin must be started and tested.
 func keepReloading(ctx context.Context, log *slog.Logger, reload func(context.Context) error) {
 	pause, logged := minReloadPause, ""
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-time.After(pause):
-		}
+	for wait.Sleep(ctx, pause) {
 		err := reload(ctx)
 		if err == nil || ctx.Err() != nil {
 			pause, logged = minReloadPause, ""
