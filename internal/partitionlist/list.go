@@ -117,3 +117,11 @@ func NamesOf(parts []strategy.TopicPartition) (names []string) {
 	}
 	return names
 }
+
+// Total returns the number of partitions that the topics have together.
+func Total(topics []strategy.Topic) (n int) {
+	for i := range topics {
+		n += int(topics[i].Partitions)
+	}
+	return n
+}

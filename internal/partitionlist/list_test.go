@@ -96,3 +96,10 @@ func randomList(random *rand.Rand) list {
 	}
 	return out
 }
+
+func TestTotalAddsUpTheTopics(t *testing.T) {
+	topics := []strategy.Topic{{Name: "t", Partitions: 3}, {Name: "u"}, {Name: "v", Partitions: 4}}
+	if got := Total(topics); got != 7 {
+		t.Errorf("Total(%v) = %d, want 7", topics, got)
+	}
+}

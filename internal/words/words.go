@@ -1,7 +1,10 @@
 // Package words shortens, counts and orders the text of messages and tables.
 package words
 
-import "strconv"
+import (
+	"strconv"
+	"strings"
+)
 
 // Clip cuts text after limit characters, and marks the cut with "...". Messages
 // use it to quote input of any length.
@@ -24,4 +27,21 @@ func Plural(n int, noun string) string {
 		return noun
 	}
 	return noun + "s"
+}
+
+// First returns the first items, at most limit of them. If it leaves any out,
+// it adds an item such as "and 3 more".
+func First(items []string, limit int) []string {
+	if len(items) <= limit {
+		return items
+	}
+	return append(items[:limit:limit], "and "+strconv.Itoa(len(items)-limit)+" more")
+}
+
+// List joins at most limit items with commas, as in "a, b and 3 more".
+func List(items []string, limit int) string {
+	if len(items) <= limit {
+		return strings.Join(items, ", ")
+	}
+	return strings.Join(items[:limit], ", ") + " and " + strconv.Itoa(len(items)-limit) + " more"
 }

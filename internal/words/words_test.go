@@ -2,6 +2,7 @@ package words
 
 import (
 	"cmp"
+	"slices"
 	"testing"
 )
 
@@ -38,5 +39,23 @@ func TestNaturalOrderIsTotal(t *testing.T) {
 				t.Errorf("CompareNatural(%q, %q) = %d, want %d", a, b, got, want)
 			}
 		}
+	}
+}
+
+func TestLongListsEndInACount(t *testing.T) {
+	items := []string{"a", "b", "c"}
+	for limit, want := range map[int]string{1: "a and 2 more", 2: "a, b and 1 more", 3: "a, b, c"} {
+		if got := List(items, limit); got != want {
+			t.Errorf("List(%q, %d) = %q, want %q", items, limit, got, want)
+		}
+	}
+
+	for limit, want := range map[int][]string{1: {"a", "and 2 more"}, 3: {"a", "b", "c"}} {
+		if got := First(items, limit); !slices.Equal(got, want) {
+			t.Errorf("First(%q, %d) = %q, want %q", items, limit, got, want)
+		}
+	}
+	if items[1] != "b" {
+		t.Errorf("First changed its argument to %q, want it unchanged", items)
 	}
 }
