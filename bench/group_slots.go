@@ -89,8 +89,7 @@ func (s slot) labelHost(label string) {
 
 	for i := range s.templates {
 		member := &s.templates[i].member
-		labels := map[string]string{}
-		maps.Copy(labels, member.Labels)
+		labels := maps.Collect(maps.All(member.Labels))
 		labels[label] = s.host
 		member.Labels = labels
 	}

@@ -207,10 +207,9 @@ func (p *pods) herd() {
 // deploy. Each of those topics gains half its partition count, plus one.
 func growth(seed uint64) *Sequence {
 	deployment := newPods(seed, 6, 12)
-	initial := make([]strategy.Topic, 30)
+	initial := topics(30, 0)
 	for i := range initial {
-		partitions := 1 + deployment.random.Int32N(maxGrowthPartitions)
-		initial[i] = strategy.Topic{Name: fmt.Sprintf("topic-%d", i+1), Partitions: partitions}
+		initial[i].Partitions = 1 + deployment.random.Int32N(maxGrowthPartitions)
 	}
 
 	current := initial
@@ -232,10 +231,10 @@ func growth(seed uint64) *Sequence {
 func mixed(seed uint64) *Sequence {
 	const processes = 12
 	sizes := []int32{12, 24, 24, 36, 48, 60, 96} // assumed partition counts, not reported ones
-	list := make([]strategy.Topic, len(sizes))
+	list := topics(len(sizes), 0)
 	deployment := newPods(seed, 7, processes*len(sizes))
 	for i, n := range sizes {
-		list[i] = strategy.Topic{Name: fmt.Sprintf("topic-%d", i+1), Partitions: n}
+		list[i].Partitions = n
 	}
 
 	// A process is a run of consecutive members, one for each topic.

@@ -108,8 +108,7 @@ func (s Shape) Group(ctx context.Context, phase string, assignor strategy.Assign
 // reuses the memory of members.
 func applyMembership(members []strategy.Member, change simulation.Change) []strategy.Member {
 	members = slices.DeleteFunc(members, func(m strategy.Member) bool { return slices.Contains(change.Leave, m.ID) })
-	members = append(members, change.Join...)
-	return members
+	return append(members, change.Join...)
 }
 
 // Workload returns a workload that takes a group of this shape through all
@@ -175,7 +174,6 @@ func newMaker(s Shape) *maker {
 
 // sizes returns the partition count of each topic.
 func (s Shape) sizes() []int32 {
-	sizes := make([]int32, s.Topics)
 	large := 0
 	if s.Skewed {
 		large = max(1, s.Topics/10)
@@ -184,15 +182,13 @@ func (s Shape) sizes() []int32 {
 	// Skew needs both large and small topics, and enough partitions that no
 	// small one is empty.
 	if large == 0 || large == s.Topics || s.Partitions < 2 {
-		for i := range sizes {
-			sizes[i] = int32(s.Partitions)
-		}
-		return sizes
+		return slices.Repeat([]int32{int32(s.Partitions)}, s.Topics)
 	}
 
 	// The halves are rounded in opposite directions, so that an odd total loses
 	// no partition.
 	all := s.Topics * s.Partitions
+	sizes := make([]int32, s.Topics)
 	divide(sizes[:large], all-all/2)
 	divide(sizes[large:], all/2)
 	return sizes

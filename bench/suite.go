@@ -7,6 +7,7 @@ import (
 
 	"golang.org/x/sync/semaphore"
 
+	"github.com/assignkit/assignkit/internal/partitionlist"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -236,7 +237,7 @@ func sizeOf(workload Workload, seed uint64) runSize {
 	size := runSize{
 		members:    int64(len(scenario.Group.Members)),
 		topics:     int64(len(scenario.Group.Topics)),
-		partitions: int64(countPartitions(scenario.Group.Topics)),
+		partitions: int64(partitionlist.Total(scenario.Group.Topics)),
 		asserts:    len(scenario.Assertions) > 0,
 	}
 

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/assignkit/assignkit/internal/partitionlist"
 	"github.com/assignkit/assignkit/simulation"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -54,7 +55,7 @@ func (w Workload) With(traits Traits) (Workload, error) {
 	case needsTopics(sample.Scenario):
 		w.Summary += "; its first topics have the given names, but their own sizes"
 	default:
-		w.Summary += fmt.Sprintf("; with the given topics instead (%d partitions)", countPartitions(traits.Topics))
+		w.Summary += fmt.Sprintf("; with the given topics instead (%d partitions)", partitionlist.Total(traits.Topics))
 	}
 	return w, nil
 }
@@ -164,8 +165,7 @@ func (r *rewriter) rackName(name string) string {
 	if name == "" || len(r.Racks) == 0 || slices.Contains(r.Racks, name) {
 		return name
 	}
-	turn := r.rackTurns.of(name)
-	return inTurn(r.Racks, turn)
+	return inTurn(r.Racks, r.rackTurns.of(name))
 }
 
 func (r *rewriter) rackNames(names []string) []string { return rewriteAll(names, r.rackName) }
@@ -180,8 +180,7 @@ func (r *rewriter) member(member strategy.Member) strategy.Member {
 	member.Topics = rewriteAll(member.Topics, r.topicName)
 
 	// Copy the labels, because the original scenario shares the map.
-	labels := map[string]string{}
-	maps.Copy(labels, member.Labels)
+	labels := maps.Collect(maps.All(member.Labels))
 	for key, values := range r.Labels {
 		if value := inTurn(values, turn); value != "" {
 			labels[key] = value

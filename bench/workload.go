@@ -57,6 +57,5 @@ func All() []Workload {
 	for _, s := range Grid() {
 		list = append(list, s.Workload())
 	}
-	list = append(list, movingLeaders())
-	return list
+	return append(list, movingLeaders())
 }

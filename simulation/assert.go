@@ -218,13 +218,10 @@ func assert(
 
 // detailFor returns how much of each step the assertions read.
 func detailFor(assertions []*Assertion) Detail {
-	uses := func(name string) bool {
-		return slices.ContainsFunc(assertions, func(a *Assertion) bool { return a.program.LooksAt(name) })
-	}
 	switch {
-	case uses("members") || uses("partitions") || uses("owner"):
+	case uses(assertions, "members", "partitions", "owner"):
 		return Owners
-	case uses("rack_misses") || uses("leader_rack_misses"): // see rackDoubt
+	case uses(assertions, "rack_misses", "leader_rack_misses"): // see rackDoubt
 		return Members
 	}
 	return Figures
@@ -295,4 +292,10 @@ func topicsOf(result *Result) map[string]bool {
 		}
 	}
 	return names
+}
+
+// uses reports whether an assertion reads one of the variables.
+func uses(assertions []*Assertion, names ...string) bool {
+	reads := func(a *Assertion) bool { return slices.ContainsFunc(names, a.program.LooksAt) }
+	return slices.ContainsFunc(assertions, reads)
 }

@@ -1,6 +1,7 @@
 package simulation
 
 import (
+	"cmp"
 	"fmt"
 	"reflect"
 	"slices"
@@ -24,11 +25,9 @@ func (v *variables) describe(program *expression.Program) string {
 
 	// The fields with an expr tag are the variables. The two lists can be long,
 	// so they are summarized.
-	fields := reflect.ValueOf(v).Elem()
-	for i := range fields.NumField() {
-		field := fields.Type().Field(i)
+	for field, value := range reflect.ValueOf(v).Elem().Fields() {
 		name := field.Tag.Get("expr")
-		switch value := fields.Field(i); {
+		switch {
 		case name == "":
 		case name == "members":
 			if program.LooksAt(name) {
@@ -39,8 +38,8 @@ func (v *variables) describe(program *expression.Program) string {
 				parts = append(parts, v.describePartitions())
 			}
 		case value.Kind() == reflect.Struct:
-			for k := range value.NumField() {
-				add(name+"."+value.Type().Field(k).Tag.Get("expr"), value.Field(k).Interface())
+			for inner, innerValue := range value.Fields() {
+				add(name+"."+inner.Tag.Get("expr"), innerValue.Interface())
 			}
 		default:
 			add(name, value.Interface())
@@ -48,8 +47,7 @@ func (v *variables) describe(program *expression.Program) string {
 	}
 
 	// Add the results of the calls to owner, each once.
-	asked := slices.Clone(v.asked)
-	slices.Sort(asked)
+	asked := slices.Sorted(slices.Values(v.asked))
 	parts = append(parts, slices.Compact(asked)...)
 
 	return oneLine(strings.Join(parts, ", ")) + v.policyHint(program)
@@ -90,13 +88,7 @@ func (v *variables) describeMembers() string {
 
 	byLoad := slices.Clone(v.Members)
 	slices.SortStableFunc(byLoad, func(a, b memberVariable) int {
-		switch {
-		case a.Load > b.Load:
-			return -1
-		case a.Load < b.Load:
-			return 1
-		}
-		return b.Partitions - a.Partitions
+		return cmp.Or(cmp.Compare(b.Load, a.Load), b.Partitions-a.Partitions)
 	})
 
 	var parts []string

@@ -159,12 +159,7 @@ func newVariables(
 		group:   step.Group,
 	}
 
-	uses := func(name string) bool {
-		return slices.ContainsFunc(assertions, func(a *Assertion) bool { return a.program.LooksAt(name) })
-	}
-	usesMembers := uses("members")
-	usesPartitions := uses("partitions")
-	if !usesMembers && !usesPartitions && !uses("owner") {
+	if !uses(assertions, "members", "partitions", "owner") {
 		return vars, nil
 	}
 
@@ -175,10 +170,10 @@ func newVariables(
 	}
 	vars.table = table
 	vars.owners = table.Owners(&step.Assignment)
-	if usesMembers {
+	if uses(assertions, "members") {
 		vars.addMembers(ranks())
 	}
-	if usesPartitions {
+	if uses(assertions, "partitions") {
 		vars.addPartitions()
 	}
 	return vars, nil
@@ -326,7 +321,7 @@ func (v *variables) owner(topic string, number int) (id, description string, err
 		// A topic that another step has is not a typing mistake.
 		all := v.topics()
 		if !all[topic] {
-			hint := nearest(topic, sorted(slices.Collect(maps.Keys(all))))
+			hint := nearest(topic, slices.Sorted(maps.Keys(all)))
 			return "", "", fmt.Errorf("no topic %q at any step%s", clip(topic), hint)
 		}
 		return "", "nobody, because the topic does not exist", nil

@@ -144,21 +144,12 @@ func (e Change) changes(current *state) ([]change, error) {
 
 // replaceTopics replaces all topics. If it fails, the topics are unchanged.
 func (s *state) replaceTopics(list []strategy.Topic) error {
-	oldTopics := s.topics
-	oldNames := s.topicNames
-	oldPartitions := s.partitions
 
 	// Start from no topics, because create rejects a name that exists.
 	s.topics = nil
 	s.topicNames = nil
 	s.partitions = 0
-	if err := s.create(list); err != nil {
-		s.topics = oldTopics
-		s.topicNames = oldNames
-		s.partitions = oldPartitions
-		return err
-	}
-	return nil
+	return s.create(list)
 }
 
 // compareTopics describes how the given topics differ from the current topics.

@@ -15,8 +15,6 @@ type Relocate struct {
 	Topics map[string]map[int32][]string
 }
 
-var _ Event = Relocate{}
-
 func (e Relocate) String() string {
 	return "relocate partitions of " + enumerate(slices.Sorted(maps.Keys(e.Topics)))
 }

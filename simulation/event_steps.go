@@ -9,18 +9,6 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-var (
-	_ Event = Join{}
-	_ Event = Leave{}
-	_ Event = Deploy{}
-	_ Event = Restart{}
-	_ Event = Grow{}
-	_ Event = Create{}
-	_ Event = Delete{}
-	_ Event = Set{}
-	_ Event = Measure{}
-)
-
 func (e Join) changes(current *state) ([]change, error) {
 	members := e.Members
 	if len(members) == 0 {
@@ -220,8 +208,7 @@ func (e Grow) changes(current *state) ([]change, error) {
 	}
 
 	// Convert the increases in By to partition counts.
-	counts := map[string]int32{}
-	maps.Copy(counts, e.Topics)
+	counts := maps.Collect(maps.All(e.Topics))
 	for _, name := range slices.Sorted(maps.Keys(e.By)) {
 		if _, twice := counts[name]; twice {
 			return nil, fail(name, "topic %q is named twice", name)

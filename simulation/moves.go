@@ -3,7 +3,6 @@ package simulation
 import (
 	"encoding/json"
 	"fmt"
-	"slices"
 
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -143,13 +142,4 @@ func owners(table *strategy.Table, members []strategy.Member) []int32 {
 		}
 	}
 	return owner
-}
-
-// retain returns a copy of the list of moves, because the list's buffer will be
-// reused.
-func retain(moved []Move) []Move {
-	if len(moved) == 0 {
-		return nil
-	}
-	return slices.Clone(moved)
 }

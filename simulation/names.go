@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/assignkit/assignkit/internal/words"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -66,20 +67,14 @@ func series(members []strategy.Member) (prefix string, next, width int) {
 
 // numbered splits "billing-07" into "billing-", 7 and the padded width 2.
 func numbered(id string) (prefix string, number, width int, ok bool) {
-	start := len(id)
-	for start > 0 && id[start-1] >= '0' && id[start-1] <= '9' {
-		start--
-	}
+	start := len(strings.TrimRight(id, "0123456789"))
 
 	// The number must follow a name and a dash. Nine digits fit any int.
 	digits := id[start:]
 	if digits == "" || len(digits) > 9 || start < 2 || id[start-1] != '-' {
 		return "", 0, 0, false
 	}
-	number, err := strconv.Atoi(digits)
-	if err != nil {
-		return "", 0, 0, false
-	}
+	number, _ = strconv.Atoi(digits) // at most nine digits always parse
 
 	if digits[0] == '0' {
 		width = len(digits)
@@ -90,16 +85,12 @@ func numbered(id string) (prefix string, number, width int, ok bool) {
 // incarnation splits a restarted member's id, such as billing-1~2, into
 // billing-1 and 2. For an id without that suffix, it returns the id and 1.
 func incarnation(id string) (base string, number int) {
-	tilde := strings.LastIndexByte(id, '~')
-	if tilde <= 0 || len(id)-tilde-1 > 9 {
+	base, digits, _ := strings.CutLast(id, "~")
+	number, err := strconv.Atoi(digits)
+	if base == "" || len(digits) > 9 || err != nil || number < 2 {
 		return id, 1
 	}
-
-	number, err := strconv.Atoi(id[tilde+1:])
-	if err != nil || number < 2 {
-		return id, 1
-	}
-	return id[:tilde], number
+	return base, number
 }
 
 // enumerate joins the first few names and counts the rest.
@@ -108,5 +99,5 @@ func enumerate(names []string) string {
 	if len(names) <= shown+1 {
 		return strings.Join(names, ", ")
 	}
-	return fmt.Sprintf("%s and %d more", strings.Join(names[:shown], ", "), len(names)-shown)
+	return words.List(names, shown)
 }

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"unicode"
 
+	"github.com/assignkit/assignkit/internal/format/strictyaml"
 	"github.com/assignkit/assignkit/internal/format/topicname"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -42,7 +43,7 @@ func Read(file string, r io.Reader) (*Scenario, error) {
 	if err := d.references(); err != nil {
 		return nil, err
 	}
-	if _, _, err := scenario.dryRun(); err != nil {
+	if err := scenario.Check(); err != nil {
 		return nil, d.locate(err)
 	}
 	return scenario, nil
@@ -96,11 +97,8 @@ func (d *decoder) locate(err error) error {
 func (d *decoder) references() error {
 	for _, n := range d.named {
 		if !d.topics[n.Value] {
-			names := make([]string, 0, len(d.topics))
-			for name := range d.topics {
-				names = append(names, name)
-			}
-			return d.at(n, "no topic %q at any step%s", clip(n.Value), nearest(n.Value, sorted(names)))
+			names := slices.Sorted(maps.Keys(d.topics))
+			return d.at(n, "no topic %q at any step%s", clip(n.Value), nearest(n.Value, names))
 		}
 	}
 	return nil
@@ -164,12 +162,6 @@ func (d *decoder) scenario(root *node) (*Scenario, error) {
 	return scenario, err
 }
 
-// sorted sorts names in place and returns them.
-func sorted(names []string) []string {
-	slices.Sort(names)
-	return names
-}
-
 // aScenario is what errors call the top level of a file.
 const aScenario = "a scenario"
 
@@ -181,7 +173,7 @@ const rulesHint = "; if this is a rules file, give it as the strategy rules:"
 // fields decodes a mapping with known keys. It calls each key's function in the
 // order of the file. Errors refer to the mapping as what.
 func (d *decoder) fields(value *node, what string, known map[string]func(v *node) error) error {
-	names := sorted(slices.Collect(maps.Keys(known)))
+	names := slices.Sorted(maps.Keys(known))
 	if value.kind() != mapping {
 		return d.at(value, "%s must be a mapping of %s, not %s", what, strings.Join(names, ", "), value)
 	}
@@ -189,14 +181,11 @@ func (d *decoder) fields(value *node, what string, known map[string]func(v *node
 	for _, field := range value.pairs() {
 		decode, ok := known[field.key.Value]
 		if !ok {
-			hint := nearest(field.key.Value, names)
-			if hint == "" {
-				hint = "; choose from " + strings.Join(names, ", ")
-			}
+			hint := strictyaml.Suggest(field.key.Value, names)
 			if what == aScenario && slices.Contains(rulesFields, field.key.Value) {
 				hint += rulesHint + d.file
 			}
-			return d.at(field.key, "%s has no field %q%s", what, clip(field.key.Value), hint)
+			return d.at(field.key, "%s has no field %q; %s", what, clip(field.key.Value), hint)
 		}
 
 		if err := decode(field.value); err != nil {
@@ -231,16 +220,7 @@ func items(n *node) []*node {
 
 // names decodes a name or a list of names.
 func (d *decoder) names(n *node, what string) ([]string, error) {
-	list := items(n)
-	out := make([]string, len(list))
-	for i, item := range list {
-		name, err := d.name(item, what)
-		if err != nil {
-			return nil, err
-		}
-		out[i] = name
-	}
-	return out, nil
+	return decodeEach(items(n), func(item *node) (string, error) { return d.name(item, what) })
 }
 
 // isCount reports whether a value is a bare number.
@@ -257,15 +237,12 @@ func isCount(n *node) bool {
 
 // number decodes a whole number within bounds.
 func (d *decoder) number(value *node, what string, least, most int64) (int64, error) {
-	if value.kind() != scalar || value.quoted() {
-		return 0, d.at(value, "%s must be an integer, not %s", what, value)
-	}
 
 	// Accept only plain decimal numbers. In YAML, a leading zero may mean
 	// octal.
 	text := value.Value
 	digits := strings.TrimPrefix(text, "-")
-	if digits == "" || strings.Trim(digits, "0123456789") != "" {
+	if value.kind() != scalar || value.quoted() || digits == "" || strings.Trim(digits, "0123456789") != "" {
 		return 0, d.at(value, "%s must be an integer, not %s", what, value)
 	}
 	if len(digits) > 1 && digits[0] == '0' {
@@ -311,4 +288,17 @@ func (d *decoder) topicList(value *node) ([]strategy.Topic, error) {
 // decodes that node after the fields that it depends on.
 func later(kept **node) func(v *node) error {
 	return func(v *node) error { *kept = v; return nil }
+}
+
+// decodeEach decodes the items of a list, and stops at the first error.
+func decodeEach[T any](list []*node, decode func(*node) (T, error)) ([]T, error) {
+	out := make([]T, len(list))
+	for i, item := range list {
+		decoded, err := decode(item)
+		if err != nil {
+			return nil, err
+		}
+		out[i] = decoded
+	}
+	return out, nil
 }

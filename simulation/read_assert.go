@@ -19,15 +19,7 @@ func (d *decoder) assertions(value *node) ([]*Assertion, error) {
 	}
 
 	lines := sync.OnceValue(func() []string { return strings.Split(d.text, "\n") })
-	out := make([]*Assertion, len(list))
-	for i, item := range list {
-		assertion, err := d.assertion(item, lines)
-		if err != nil {
-			return nil, err
-		}
-		out[i] = assertion
-	}
-	return out, nil
+	return decodeEach(list, func(item *node) (*Assertion, error) { return d.assertion(item, lines) })
 }
 
 // assertion compiles one expression. lines returns the lines of the file.

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/assignkit/assignkit/internal/format/strictyaml"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -22,15 +23,7 @@ func (d *decoder) events(value *node) ([]Event, error) {
 		return nil, d.at(value, "more than %d steps in all", MaxSteps)
 	}
 
-	events := make([]Event, 0, len(value.Content))
-	for _, item := range value.items() {
-		event, err := d.event(item)
-		if err != nil {
-			return nil, err
-		}
-		events = append(events, event)
-	}
-	return events, nil
+	return decodeEach(value.items(), d.event)
 }
 
 // eventKinds maps each event name to its decoder.
@@ -50,7 +43,7 @@ var eventKinds = map[string]func(d *decoder, n *node) (Event, error){
 
 // event decodes a mapping whose only key names the kind of event.
 func (d *decoder) event(item *node) (Event, error) {
-	names := sorted(slices.Collect(maps.Keys(eventKinds)))
+	names := slices.Sorted(maps.Keys(eventKinds))
 	d.begin(item)
 	switch {
 	case item.kind() != mapping:
@@ -68,11 +61,8 @@ func (d *decoder) event(item *node) (Event, error) {
 	entry := item.pairs()[0]
 	decode, ok := eventKinds[entry.key.Value]
 	if !ok {
-		hint := nearest(entry.key.Value, names)
-		if hint == "" {
-			hint = "; choose from " + strings.Join(names, ", ")
-		}
-		return nil, d.at(entry.key, "no event %q%s", clip(entry.key.Value), hint)
+		hint := strictyaml.Suggest(entry.key.Value, names)
+		return nil, d.at(entry.key, "no event %q; %s", clip(entry.key.Value), hint)
 	}
 
 	if entry.value.kind() == null {
@@ -228,12 +218,8 @@ func (d *decoder) delete(value *node) (Event, error) {
 		return nil, d.at(value, "delete names no topics")
 	}
 
-	if value.kind() == list {
-		for _, item := range value.items() {
-			d.subject(item.Value, item)
-		}
-	} else {
-		d.subject(value.Value, value)
+	for _, item := range items(value) {
+		d.subject(item.Value, item)
 	}
 	return Delete{Topics: topics}, nil
 }

@@ -222,13 +222,9 @@ func (d *decoder) owned(value *node) ([]strategy.TopicPartitions, error) {
 			return nil, d.at(entry.value, "owned partitions of %s must be a list, not %s",
 				clip(entry.key.Value), entry.value)
 		}
-		partitions := make([]int32, len(entry.value.Content))
-		for i, item := range entry.value.items() {
-			partition, err := d.number(item, "a partition", 0, strategy.MaxPartitions-1)
-			if err != nil {
-				return nil, err
-			}
-			partitions[i] = int32(partition)
+		partitions, err := decodeEach(entry.value.items(), d.partition)
+		if err != nil {
+			return nil, err
 		}
 
 		// Unlike a partition, the topic must exist in at least one step.

@@ -1,6 +1,7 @@
 package simulation
 
 import (
+	"slices"
 	"strconv"
 
 	"github.com/assignkit/assignkit/strategy"
@@ -35,25 +36,16 @@ func (d *decoder) topic(name string, value *node) (strategy.Topic, error) {
 		return topic, d.at(value, "topic %q needs the field partitions", name)
 	}
 
-	if racks != nil {
-		topic.Racks, err = perPartition(d, racks, "racks", &topic, (*decoder).racks)
-		if err != nil {
-			return topic, err
-		}
+	topic.Racks, err = perPartition(d, racks, "racks", &topic, d.racks)
+	if err != nil {
+		return topic, err
 	}
-	if weights != nil {
-		topic.Weights, err = perPartition(d, weights, "weights", &topic, (*decoder).weight)
-		if err != nil {
-			return topic, err
-		}
+	topic.Weights, err = perPartition(d, weights, "weights", &topic, d.weight)
+	if err != nil {
+		return topic, err
 	}
-	if leaders != nil {
-		topic.LeaderRacks, err = perPartition(d, leaders, "leader_racks", &topic, (*decoder).leaderRack)
-		if err != nil {
-			return topic, err
-		}
-	}
-	if signals != nil {
+	topic.LeaderRacks, err = perPartition(d, leaders, "leader_racks", &topic, d.leaderRack)
+	if err == nil && signals != nil {
 		topic.Signals, err = d.topicSignals(signals, &topic)
 	}
 	return topic, err
@@ -62,9 +54,11 @@ func (d *decoder) topic(name string, value *node) (strategy.Topic, error) {
 // perPartition decodes a list of per-partition values, and repeats a short list
 // to cover all partitions.
 func perPartition[T any](
-	d *decoder, value *node, what string, topic *strategy.Topic, decode func(*decoder, *node) (T, error),
+	d *decoder, value *node, what string, topic *strategy.Topic, decode func(*node) (T, error),
 ) ([]T, error) {
 	switch {
+	case value == nil:
+		return nil, nil
 	case value.kind() != list:
 		return nil, d.at(value, "%s must be a list with an item for each partition, not %s", what, value)
 	case len(value.Content) == 0 || topic.Partitions == 0:
@@ -80,18 +74,12 @@ func perPartition[T any](
 		return nil, d.at(value, "racks, weights and signals of more than %d partitions in all", maxValues)
 	}
 
-	out := make([]T, topic.Partitions)
-	for i, item := range value.items() {
-		decoded, err := decode(d, item)
-		if err != nil {
-			return nil, err
-		}
-		out[i] = decoded
+	pattern, err := decodeEach(value.items(), decode)
+	if err != nil {
+		return nil, err
 	}
-	for i := len(value.Content); i < len(out); i++ {
-		out[i] = out[i-len(value.Content)]
-	}
-	return out, nil
+	size := int(topic.Partitions)
+	return slices.Repeat(pattern, size/len(pattern)+1)[:size:size], nil
 }
 
 func (d *decoder) racks(n *node) ([]string, error) {
@@ -129,7 +117,7 @@ func (d *decoder) leaderRack(n *node) (string, error) {
 func (d *decoder) topicSignals(n *node, topic *strategy.Topic) (map[string][]float64, error) {
 	signals := map[string][]float64{}
 	err := d.eachSignal(n, func(name string, v *node) error {
-		values, err := perPartition(d, v, "signal "+clip(name), topic, (*decoder).signal)
+		values, err := perPartition(d, v, "signal "+clip(name), topic, d.signal)
 		if len(values) > 0 {
 			signals[name] = values
 		}
@@ -174,13 +162,13 @@ func (d *decoder) measure(value *node) (Event, error) {
 		var measured Measured
 		err := d.fields(topic.value, "a measurement", map[string]func(v *node) error{
 			"weights": func(v *node) (err error) {
-				measured.Weights, err = d.numbers(v, "weights", (*decoder).weight)
+				measured.Weights, err = d.numbers(v, "weights", d.weight)
 				return err
 			},
 			"signals": func(v *node) error {
 				measured.Signals = map[string]Numbers{}
 				return d.eachSignal(v, func(name string, v *node) (err error) {
-					measured.Signals[name], err = d.numbers(v, "signal "+clip(name), (*decoder).signal)
+					measured.Signals[name], err = d.numbers(v, "signal "+clip(name), d.signal)
 					return err
 				})
 			},
@@ -196,26 +184,19 @@ func (d *decoder) measure(value *node) (Event, error) {
 }
 
 // numbers decodes a list of values, or a mapping from partition to value.
-func (d *decoder) numbers(value *node, what string, decode func(*decoder, *node) (float64, error)) (Numbers, error) {
+func (d *decoder) numbers(value *node, what string, decode func(*node) (float64, error)) (Numbers, error) {
 	switch value.kind() {
 	case list:
-		all := make([]float64, len(value.Content))
-		for i, item := range value.items() {
-			decoded, err := decode(d, item)
-			if err != nil {
-				return Numbers{}, err
-			}
-			all[i] = decoded
-		}
-		return Numbers{All: all}, nil
+		all, err := decodeEach(value.items(), decode)
+		return Numbers{All: all}, err
 	case mapping:
 		some := make(map[int32]float64, len(value.Content)/2)
 		for _, entry := range value.pairs() {
-			partition, err := d.number(entry.key, "a partition", 0, strategy.MaxPartitions-1)
+			partition, err := d.partition(entry.key)
 			if err != nil {
 				return Numbers{}, err
 			}
-			some[int32(partition)], err = decode(d, entry.value)
+			some[partition], err = decode(entry.value)
 			if err != nil {
 				return Numbers{}, err
 			}
@@ -243,11 +224,11 @@ func (d *decoder) relocate(value *node) (Event, error) {
 
 		racks := make(map[int32][]string, len(topic.value.Content)/2)
 		for _, entry := range topic.value.pairs() {
-			partition, err := d.number(entry.key, "a partition", 0, strategy.MaxPartitions-1)
+			partition, err := d.partition(entry.key)
 			if err != nil {
 				return nil, err
 			}
-			racks[int32(partition)], err = d.racks(entry.value)
+			racks[partition], err = d.racks(entry.value)
 			if err != nil {
 				return nil, err
 			}
@@ -257,4 +238,9 @@ func (d *decoder) relocate(value *node) (Event, error) {
 		event.Topics[topic.key.Value] = racks
 	}
 	return event, nil
+}
+
+func (d *decoder) partition(n *node) (int32, error) {
+	x, err := d.number(n, "a partition", 0, strategy.MaxPartitions-1)
+	return int32(x), err
 }

@@ -125,24 +125,11 @@ func (s *source) at(n *node, format string, args ...any) error {
 // line returns a line of the file, counted from 1. It returns "" if the line
 // does not exist or is too long to quote.
 func (s *source) line(number int) string {
-	if number < 1 {
+	lines := strings.SplitN(s.text, "\n", number+1)
+	if number < 1 || number > len(lines) || len(lines[number-1]) > 200 {
 		return ""
 	}
-
-	rest := s.text
-	for range number - 1 {
-		_, after, ok := strings.Cut(rest, "\n")
-		if !ok {
-			return ""
-		}
-		rest = after
-	}
-
-	line, _, _ := strings.Cut(rest, "\n")
-	if len(line) > 200 {
-		return ""
-	}
-	return line
+	return lines[number-1]
 }
 
 // oneLine collapses whitespace and replaces control characters, so that text

@@ -247,7 +247,7 @@ func (r *runner) step(ctx context.Context, applied *change, gone []strategy.Memb
 
 	moved, placed := moves(table, gone, &step.Assignment, r.moved)
 	r.moved = moved
-	step.Moved = retain(moved)
+	step.Moved = append([]Move(nil), moved...) // a copy of the buffer, or nil
 	step.Metrics, err = r.metrics(ctx, table, &step.Assignment)
 	if err != nil {
 		return fail(err)
@@ -370,8 +370,7 @@ func share(group *strategy.Group, assignment *strategy.Assignment) {
 		}
 
 		if members == nil {
-			members = make(map[string][]strategy.TopicPartitions, len(assignment.Members))
-			maps.Copy(members, assignment.Members)
+			members = maps.Clone(assignment.Members)
 		}
 		members[member.ID] = member.Owned
 	}

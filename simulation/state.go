@@ -215,24 +215,17 @@ func (s *state) settle(assignment *strategy.Assignment, hints map[string]protoco
 // of steps with 100,000 members each.
 func (s *state) spend(n int) error {
 	s.effort += int64(n) + 1
-	if s.effort > maxEffort {
-		return tooManyMembers()
-	}
-	return nil
+	return s.afford(0)
 }
 
 // afford checks that processing n more items would not exceed maxEffort. It
 // does not add them to the total.
 func (s *state) afford(n int64) error {
 	if s.effort+n > maxEffort {
-		return tooManyMembers()
+		return fail("", "scenario too large: steps times members exceed %d at this point; use fewer members, or "+
+			"larger deploy batches", maxEffort)
 	}
 	return nil
-}
-
-func tooManyMembers() error {
-	return fail("", "scenario too large: steps times members exceed %d at this point; use fewer members, or larger "+
-		"deploy batches", maxEffort)
 }
 
 // countStep adds one step's partitions to the scenario's size, and fails if the
@@ -354,10 +347,7 @@ func alternatives(written string, names []string) string {
 		return "; the group has none"
 	}
 
-	list := strings.Join(names[:min(len(names), most)], ", ")
-	if len(names) > most {
-		list += fmt.Sprintf(" and %d more", len(names)-most)
-	}
+	list := words.List(names, most)
 
 	hint := nearest(written, names)
 	switch {

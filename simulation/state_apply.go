@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/assignkit/assignkit/internal/partitionlist"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -40,10 +41,10 @@ func (s *state) changes(number int, event Event) ([]change, error) {
 // apply applies a change and returns the members that left.
 func (s *state) apply(number int, event Event, step *change) (gone []strategy.Member, err error) {
 	gone, err = s.update(step)
-	if err != nil {
-		return nil, inEvent(number, event.String(), err)
+	if err == nil {
+		err = s.countStep()
 	}
-	if err := s.countStep(); err != nil {
+	if err != nil {
 		return nil, inEvent(number, event.String(), err)
 	}
 	return gone, nil
@@ -211,9 +212,7 @@ func (s *state) complete(member strategy.Member) (strategy.Member, error) {
 	// of order or has duplicates.
 	for i := 1; i < len(member.Topics); i++ {
 		if member.Topics[i-1] >= member.Topics[i] {
-			member.Topics = slices.Clone(member.Topics)
-			slices.Sort(member.Topics)
-			member.Topics = slices.Compact(member.Topics)
+			member.Topics = slices.Compact(slices.Sorted(slices.Values(member.Topics)))
 			break
 		}
 	}
@@ -246,15 +245,13 @@ func (s *state) setTopics(topics []strategy.Topic) error {
 	slices.SortFunc(topics, func(a, b strategy.Topic) int { return cmp.Compare(a.Name, b.Name) })
 
 	names := make([]string, len(topics))
-	total := int64(0)
 	for i := range topics {
 		names[i] = topics[i].Name
-		total += int64(topics[i].Partitions)
 	}
 
 	s.topics = topics
 	s.topicNames = names
-	s.partitions = total
+	s.partitions = int64(partitionlist.Total(topics))
 	return nil
 }
 
@@ -301,13 +298,8 @@ func (s *state) remove(names []string) error {
 		deleted[name] = true
 	}
 
-	topics := make([]strategy.Topic, 0, len(s.topics))
-	for i := range s.topics {
-		if !deleted[s.topics[i].Name] {
-			topics = append(topics, s.topics[i])
-		}
-	}
-	return s.setTopics(topics)
+	isDeleted := func(t strategy.Topic) bool { return deleted[t.Name] }
+	return s.setTopics(slices.DeleteFunc(slices.Clone(s.topics), isDeleted))
 }
 
 // grow gives topics more partitions. counts holds their new partition counts.

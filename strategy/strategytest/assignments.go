@@ -91,8 +91,8 @@ func equalReasons(a, b *strategy.Assignment) bool {
 	if slices.Equal(x, y) {
 		return true
 	}
-	sortReasons(x)
-	sortReasons(y)
+	slices.SortFunc(x, compareReasons)
+	slices.SortFunc(y, compareReasons)
 	return slices.Equal(x, y)
 }
 
@@ -110,27 +110,20 @@ func reasons(a *strategy.Assignment) []reason {
 	return list
 }
 
-func sortReasons(list []reason) {
-	slices.SortFunc(list, func(a, b reason) int {
-		return cmp.Or(a.Compare(b.TopicPartition), cmp.Compare(a.reason, b.reason), a.with.Compare(b.with))
-	})
+func compareReasons(a, b reason) int {
+	return cmp.Or(a.Compare(b.TopicPartition), cmp.Compare(a.reason, b.reason), a.with.Compare(b.with))
 }
 
 // deepCopy copies the parts of an assignment that diff compares, and Stopped.
 func deepCopy(original *strategy.Assignment) strategy.Assignment {
 	copied := strategy.Assignment{Members: map[string][]strategy.TopicPartitions{}, Stopped: original.Stopped}
 	for id, list := range original.Members {
-		own := make([]strategy.TopicPartitions, len(list))
-		for i := range list {
-			own[i] = strategy.TopicPartitions{Topic: list[i].Topic, Partitions: slices.Clone(list[i].Partitions)}
-		}
-		copied.Members[id] = own
+		copied.Members[id] = partitionlist.Clone(list)
 	}
 
 	for _, u := range original.Unassigned {
 		if u.With != nil {
-			with := *u.With
-			u.With = &with
+			u.With = new(*u.With)
 		}
 		copied.Unassigned = append(copied.Unassigned, u)
 	}
@@ -187,4 +180,11 @@ func ownerCounts(table *strategy.Table, owner []int32) []int {
 		}
 	}
 	return counts
+}
+
+// withholds reports whether the assignment withholds the partition.
+func withholds(a *strategy.Assignment, p strategy.TopicPartition) bool {
+	return slices.ContainsFunc(a.Unassigned, func(u strategy.Unassigned) bool {
+		return u.Topic == p.Topic && u.Partition == p.Partition && u.Reason == strategy.ReasonWithheld
+	})
 }

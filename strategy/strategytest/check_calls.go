@@ -242,8 +242,7 @@ func (c *checker) overlap(groups []testGroup, goroutines int) {
 	}
 	var all []known
 	for _, g := range groups {
-		a, ok := c.answer(g)
-		if ok {
+		if a, ok := c.answer(g); ok {
 			all = append(all, known{g, a})
 		}
 	}
@@ -317,11 +316,9 @@ func checkContext(c *checker) {
 		if i%8 != 0 && !group.large() {
 			continue
 		}
-		_, ok := c.answer(group)
-		if !ok {
+		if _, ok := c.answer(group); !ok {
 			continue // Assign fails with any context, which checkAnswers reports
 		}
-
 		ways := cancellations
 		if !group.large() {
 			ways = ways[:1]

@@ -110,14 +110,11 @@ func stillMoving(g *strategy.Group, a *strategy.Assignment) string {
 
 	for i, owner := range table.Owners(a) {
 		p := table.Name(i)
-		isWithheld := func(u strategy.Unassigned) bool {
-			return u.Topic == p.Topic && u.Partition == p.Partition && u.Reason == strategy.ReasonWithheld
-		}
 
 		switch before := table.Owner(i); {
 		case before >= 0 && before != int(owner):
 			return fmt.Sprintf("%s-%d is taken from %q yet again", p.Topic, p.Partition, table.Group.Members[before].ID)
-		case before < 0 && (owner >= 0 || slices.ContainsFunc(a.Unassigned, isWithheld)):
+		case before < 0 && (owner >= 0 || withholds(a, p)):
 			return fmt.Sprintf("%s-%d had no owner until then, and now %s", p.Topic, p.Partition, next[p])
 		}
 	}
@@ -141,10 +138,7 @@ func nextRound(g *strategy.Group, a *strategy.Assignment) *strategy.Group {
 // owns reports whether the assignment gives every member exactly its Owned
 // list.
 func owns(g *strategy.Group, a *strategy.Assignment) bool {
-	for i := range g.Members {
-		if m := &g.Members[i]; !partitionlist.Equal(m.Owned, a.Members[m.ID]) {
-			return false
-		}
-	}
-	return true
+	return !slices.ContainsFunc(g.Members, func(m strategy.Member) bool {
+		return !partitionlist.Equal(m.Owned, a.Members[m.ID])
+	})
 }

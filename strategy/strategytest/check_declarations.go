@@ -28,10 +28,7 @@ func checkSignals(c *checker) {
 		}
 
 		group.Group = withSpikes(group.Group)
-		probe := diagnose.Probe(func(version *strategy.Group) (strategy.Assignment, error) {
-			got := c.assign(context.Background(), c.shared, testGroup{group.name, version})
-			return got.answer, got.err
-		})
+		probe := c.probe(group.name)
 		if names := probe.Undeclared(group.Group, declared); len(names) > 0 {
 			c.faultAt(group, problemf("the result depends on the undeclared signal %s", strings.Join(names, ", ")))
 			return

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"math"
-	"slices"
 
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -106,16 +105,13 @@ func (v *expectation) owners(got *strategy.Explanation, partition int) string {
 		}
 		return v.table.Group.Members[m].ID
 	}
-	isWithheld := func(u strategy.Unassigned) bool {
-		return u.Topic == got.Topic && u.Partition == got.Partition && u.Reason == strategy.ReasonWithheld
-	}
 
 	// A keeper is a previous owner that still subscribes. If the owner does
 	// not, the move was forced.
 	before, now := v.table.Owner(partition), int(v.given[partition])
 	want := strategy.FatePlaced
 	switch keeper := v.table.Keeper(partition); {
-	case now < 0 && slices.ContainsFunc(v.answer.Unassigned, isWithheld):
+	case now < 0 && withholds(v.answer, v.table.Name(partition)):
 		want = strategy.FateWithheld
 	case now < 0:
 		want = strategy.FateUnassigned

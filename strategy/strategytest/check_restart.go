@@ -2,7 +2,6 @@ package strategytest
 
 import (
 	"cmp"
-	"context"
 	"fmt"
 	"slices"
 
@@ -60,10 +59,7 @@ func (c *checker) changeOnRestart(group testGroup) string {
 	if !slices.ContainsFunc(group.Members, isStatic) || group.Check() != nil {
 		return ""
 	}
-	probe := diagnose.Probe(func(version *strategy.Group) (strategy.Assignment, error) {
-		got := c.assign(context.Background(), c.shared, testGroup{group.name, version})
-		return got.answer, got.err
-	})
+	probe := c.probe(group.name)
 
 	given := group.Canonical()
 	for _, restarted := range diagnose.Restarts(given) {

@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/assignkit/assignkit/internal/call"
+	"github.com/assignkit/assignkit/internal/host/diagnose"
+	"github.com/assignkit/assignkit/internal/partitionlist"
 	"github.com/assignkit/assignkit/internal/task"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -52,13 +54,7 @@ type testGroup struct {
 // overlapping calls.
 func (g testGroup) large() bool { return g.partitions() >= 2000 }
 
-func (g testGroup) partitions() int {
-	n := 0
-	for i := range g.Topics {
-		n += int(g.Topics[i].Partitions)
-	}
-	return n
-}
+func (g testGroup) partitions() int { return partitionlist.Total(g.Topics) }
 
 // size says how hard the group is to read. It is 0 without a group.
 func (g testGroup) size() int {
@@ -338,4 +334,12 @@ func trimStack(stack string) string {
 
 	text := strings.Join(lines[:min(len(lines), 10)], "\n")
 	return addresses.ReplaceAllString(text, "")
+}
+
+// probe returns a function that assigns versions of the named group.
+func (c *checker) probe(name string) diagnose.Probe {
+	return func(version *strategy.Group) (strategy.Assignment, error) {
+		got := c.assign(context.Background(), c.shared, testGroup{name, version})
+		return got.answer, got.err
+	}
 }
