@@ -220,12 +220,6 @@ func Compile(source string, opts Options) (program *Program, err error) {
 	}, nil
 }
 
-// Source returns the expression's text.
-func (p *Program) Source() string { return p.source }
-
-// What returns the expression's [Position.What].
-func (p *Program) What() string { return p.at.What }
-
 // LooksAt reports whether the result can depend on path. A path names a
 // variable ("member"), a field ("partition.number") or a map entry
 // ("member.labels.tier").
@@ -275,30 +269,12 @@ func (p *Program) Requires(path string) bool { return p.required[path] }
 
 // checkNesting limits the depth of brackets before the recursive parser runs.
 func checkNesting(source string, at Position) *Error {
-	var (
-		depth   int
-		quote   rune
-		escaped bool
-	)
+	var n nesting
 	for i, r := range source {
-		switch {
-		case escaped:
-			escaped = false
-		case quote != 0:
-			escaped = r == '\\' && quote != '`'
-			if r == quote {
-				quote = 0
-			}
-		case r == '"' || r == '\'' || r == '`':
-			quote = r
-		case r == '(' || r == '[' || r == '{':
-			depth++
-			if depth > MaxNesting {
-				line, column := place(source, utf8.RuneCountInString(source[:i]))
-				return fault(source, at, line, column, fmt.Sprintf("brackets are nested more than %d deep", MaxNesting), "")
-			}
-		case r == ')' || r == ']' || r == '}':
-			depth--
+		n.read(r)
+		if n.brackets > MaxNesting {
+			line, column := place(source, utf8.RuneCountInString(source[:i]))
+			return fault(source, at, line, column, fmt.Sprintf("brackets are nested more than %d deep", MaxNesting), "")
 		}
 	}
 	return nil

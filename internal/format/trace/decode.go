@@ -7,6 +7,7 @@ import (
 	"github.com/assignkit/assignkit/internal/format/groupjson"
 	"github.com/assignkit/assignkit/internal/format/jsonread"
 	"github.com/assignkit/assignkit/internal/group/deploy"
+	"github.com/assignkit/assignkit/internal/partitionlist"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -14,12 +15,8 @@ func (d *decoder) rebalance() (*Rebalance, error) {
 	r := &Rebalance{}
 	var seen jsonread.KeySet
 	err := d.Object(pathStep, func(key string) error {
-		read, ok := d.field(r, key)
-		if !ok {
-			return d.skip()
-		}
 		seen.Add(key)
-		return read()
+		return d.field(r, key)
 	})
 	if err != nil {
 		return nil, err
@@ -39,88 +36,90 @@ func (d *decoder) rebalance() (*Rebalance, error) {
 	return r, nil
 }
 
-// field returns the function that decodes a top-level field into line.
-func (d *decoder) field(line *Rebalance, key string) (read func() error, known bool) {
+// field decodes a top-level field into line, or skips an unknown one.
+func (d *decoder) field(line *Rebalance, key string) (err error) {
 	switch key {
 	case "v":
-		return func() error { n, err := d.int(); line.Version = int(n); return err }, true
+		n, err := d.int()
+		line.Version = int(n)
+		return err
 	case "kind":
-		return set(&line.Kind, d.ReadString), true
+		return set(&line.Kind, d.ReadString)
 	case "source":
-		return set(&line.Source, d.ReadString), true
+		return set(&line.Source, d.ReadString)
 	case "time":
-		return set(&line.Time, d.time), true
+		return set(&line.Time, d.time)
 	case "group":
-		return set(&line.Group, d.ReadString), true
+		return set(&line.Group, d.ReadString)
 	case "generation":
-		return set(&line.Generation, d.int), true
+		return set(&line.Generation, d.int)
 	case "assignor":
-		return set(&line.Assignor, d.ReadString), true
+		return set(&line.Assignor, d.ReadString)
 	case "protocol":
-		return set(&line.Protocol, d.ReadString), true
+		return set(&line.Protocol, d.ReadString)
 	case "mode":
-		return set(&line.Mode, d.ReadString), true
+		return set(&line.Mode, d.ReadString)
 	case "reason":
-		return set(&line.Reason, d.ReadString), true
+		return set(&line.Reason, d.ReadString)
 	case "member":
-		return set(&line.Member, d.ReadString), true
+		return set(&line.Member, d.ReadString)
 	case "instance":
-		return set(&line.Instance, d.ReadString), true
+		return set(&line.Instance, d.ReadString)
 	case "leader":
-		return set(&line.Leader, d.bool), true
+		return set(&line.Leader, d.bool)
 	case "leader_id":
-		return set(&line.LeaderID, d.ReadString), true
+		return set(&line.LeaderID, d.ReadString)
 	case "joined_ms":
-		return set(&line.JoinedMS, d.float), true
+		return set(&line.JoinedMS, d.float)
 	case "took_ms":
-		return set(&line.TookMS, d.float), true
+		return set(&line.TookMS, d.float)
 	case "assigned":
-		return set(&line.Assigned, d.partitions), true
+		return set(&line.Assigned, d.partitions)
 	case "added":
-		return set(&line.Added, d.partitions), true
+		return set(&line.Added, d.partitions)
 	case "removed":
-		return set(&line.Removed, d.partitions), true
+		return set(&line.Removed, d.partitions)
 	case "kept":
-		return set(&line.Kept, d.partitions), true
+		return set(&line.Kept, d.partitions)
 	case "lost":
-		return set(&line.Lost, d.partitions), true
+		return set(&line.Lost, d.partitions)
 	case "callbacks":
-		return func() (err error) { line.Callbacks, err = d.List(d.callback); return err }, true
+		line.Callbacks, err = d.List(d.callback)
+		return err
 	case "strategy":
-		return set(&line.Spec, d.ReadString), true
+		return set(&line.Spec, d.ReadString)
 	case "assign_ms":
-		return set(&line.AssignMS, d.float), true
+		return set(&line.AssignMS, d.float)
 	case "failures":
-		return func() (err error) { line.Failures, err = d.List(d.failure); return err }, true
+		line.Failures, err = d.List(d.failure)
+		return err
 	case "deploy":
-		return set(&line.Deploy, d.roles), true
+		return set(&line.Deploy, d.roles)
 	case "asked":
-		return set(&line.Asked, d.asked), true
+		return set(&line.Asked, d.asked)
 	case "answer":
-		return set(&line.Answer, d.answer), true
+		return set(&line.Answer, d.answer)
 	}
-	return nil, false
+	return d.skip()
 }
 
-// set returns a function that calls read and stores the result in *to.
-func set[T any](to *T, read func() (T, error)) func() error {
-	return func() (err error) {
-		*to, err = read()
-		return err
-	}
+// set stores what read returns.
+func set[T any](to *T, read func() (T, error)) (err error) {
+	*to, err = read()
+	return err
 }
 
 func (d *decoder) callback() (c Callback, err error) {
 	err = d.Object(pathStep, func(key string) error {
 		switch key {
 		case "callback":
-			return set(&c.Callback, d.ReadString)()
+			return set(&c.Callback, d.ReadString)
 		case "partitions":
-			return set(&c.Partitions, d.partitions)()
+			return set(&c.Partitions, d.partitions)
 		case "ms":
-			return set(&c.MS, d.float)()
+			return set(&c.MS, d.float)
 		case "error":
-			return set(&c.Error, d.ReadString)()
+			return set(&c.Error, d.ReadString)
 		}
 		return d.skip()
 	})
@@ -131,11 +130,11 @@ func (d *decoder) failure() (f Failure, err error) {
 	err = d.Object(pathStep, func(key string) error {
 		switch key {
 		case "assignor":
-			return set(&f.Assignor, d.ReadString)()
+			return set(&f.Assignor, d.ReadString)
 		case "cause":
-			return set(&f.Cause, d.ReadString)()
+			return set(&f.Cause, d.ReadString)
 		case "error":
-			return set(&f.Error, d.ReadString)()
+			return set(&f.Error, d.ReadString)
 		}
 		return d.skip()
 	})
@@ -159,9 +158,9 @@ func (d *decoder) role() (r deploy.Role, err error) {
 	err = d.Object(pathStep, func(key string) error {
 		switch key {
 		case "role":
-			return set(&r.Name, d.ReadString)()
+			return set(&r.Name, d.ReadString)
 		case "partner":
-			return set(&r.Partner, d.ReadString)()
+			return set(&r.Partner, d.ReadString)
 		}
 		return d.skip()
 	})
@@ -201,24 +200,20 @@ func (d *decoder) answer() (*strategy.Assignment, error) {
 		case "unassigned":
 			return d.Object(pathStep, func(reason string) error {
 				list, err := d.partitions()
-				for _, tp := range list {
-					for _, p := range tp.Partitions {
-						u := strategy.Unassigned{Topic: tp.Topic, Partition: p, Reason: strategy.Reason(reason)}
-						assignment.Unassigned = append(assignment.Unassigned, u)
-					}
+				for _, p := range partitionlist.Flatten(list) {
+					u := strategy.Unassigned{Topic: p.Topic, Partition: p.Partition, Reason: strategy.Reason(reason)}
+					assignment.Unassigned = append(assignment.Unassigned, u)
 				}
 				return err
 			})
 		case "intended":
 			list, err := d.partitions()
-			for _, tp := range list {
-				for _, p := range tp.Partitions {
-					intended[strategy.TopicPartition{Topic: tp.Topic, Partition: p}] = true
-				}
+			for _, p := range partitionlist.Flatten(list) {
+				intended[p] = true
 			}
 			return err
 		case "stopped":
-			return set(&assignment.Stopped, d.ReadString)()
+			return set(&assignment.Stopped, d.ReadString)
 		}
 		return d.skip()
 	})

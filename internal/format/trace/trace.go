@@ -13,7 +13,6 @@ package trace
 
 import (
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -22,6 +21,7 @@ import (
 
 	"github.com/assignkit/assignkit/internal/format/groupjson"
 	"github.com/assignkit/assignkit/internal/group/deploy"
+	"github.com/assignkit/assignkit/internal/partitionlist"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -115,31 +115,16 @@ func (r *Rebalance) SetPlan(g *strategy.Group, a *strategy.Assignment, took time
 	r.AssignMS = Milliseconds(took)
 }
 
-// ErrNotLeader means that a line lacks the assignor's input, because a follower
-// wrote it.
-var ErrNotLeader = errors.New("only the leader's trace line contains the group")
-
-// Strategy returns the assignor's input, or [ErrNotLeader].
-func (r *Rebalance) Strategy() (*strategy.Group, error) {
-	if r.Asked == nil {
-		return nil, ErrNotLeader
-	}
-	return r.Asked, nil
-}
-
 // kept returns the partitions in Assigned that are not in Added.
 func (r *Rebalance) kept() Partitions {
-	type partition = strategy.TopicPartition
-	added := map[partition]bool{}
-	for _, tp := range r.Added {
-		for _, p := range tp.Partitions {
-			added[partition{Topic: tp.Topic, Partition: p}] = true
-		}
+	added := map[strategy.TopicPartition]bool{}
+	for _, p := range partitionlist.Flatten(r.Added) {
+		added[p] = true
 	}
 	var kept Partitions
 	for _, tp := range r.Assigned {
 		numbers := slices.DeleteFunc(slices.Clone(tp.Partitions), func(p int32) bool {
-			return added[partition{Topic: tp.Topic, Partition: p}]
+			return added[strategy.TopicPartition{Topic: tp.Topic, Partition: p}]
 		})
 		if len(numbers) > 0 {
 			kept = append(kept, strategy.TopicPartitions{Topic: tp.Topic, Partitions: numbers})

@@ -121,8 +121,8 @@ func TestRoundTrip(t *testing.T) {
 	}
 	for i, r := range got {
 		want := lines[i]
-		if g, err := r.Strategy(); want.Leader != (err == nil) || errors.Is(err, trace.ErrNotLeader) == want.Leader || g != r.Asked {
-			t.Errorf("line %d: the group %v, error %v", i+1, g, err)
+		if want.Leader != (r.Asked != nil) {
+			t.Errorf("line %d: Asked = %v, want a group only if the leader wrote the line", i+1, r.Asked)
 		}
 		if r.Asked != nil {
 			withoutUserData := want.Asked.Clone()
@@ -392,8 +392,8 @@ func FuzzRead(f *testing.F) {
 	f.Fuzz(func(t *testing.T, text []byte) {
 		lines, _ := read(text)
 		for _, r := range lines {
-			if g, err := r.Strategy(); err == nil {
-				if err := g.Check(); err != nil {
+			if r.Asked != nil {
+				if err := r.Asked.Check(); err != nil {
 					t.Errorf("a group that makes no sense: %v", err)
 				}
 			}

@@ -63,9 +63,9 @@ func TestTraceRecordsRebalances(t *testing.T) {
 
 		// The second rebalance has both members, as they joined.
 		second := lines[1]
-		group, err := second.Strategy()
-		if err != nil {
-			t.Fatal(err)
+		group := second.Asked
+		if group == nil {
+			t.Fatalf("line 2 = %+v, want the leader's group", second)
 		}
 		if !second.Leader || len(group.Members) != 2 || group.Generation != 2 {
 			t.Fatalf("line 2 = %+v with the group %+v, want the leader of 2 members in generation 2", second, group)
