@@ -11,6 +11,7 @@ import (
 	"github.com/assignkit/assignkit/internal/group/protocol"
 	"github.com/assignkit/assignkit/internal/host/preview"
 	"github.com/assignkit/assignkit/internal/host/round"
+	"github.com/assignkit/assignkit/internal/partitionlist"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -153,10 +154,8 @@ func claimed(t *strategy.Table, g *strategy.Group) strategy.Assignment {
 // the assignor leaves unassigned on purpose does not count towards downtime.
 func (c *classic) markWanted(a *strategy.Assignment) {
 	for _, list := range a.Members {
-		for _, tp := range list {
-			for _, n := range tp.Partitions {
-				c.ledger.want(strategy.TopicPartition{Topic: tp.Topic, Partition: n}, !c.unread[tp.Topic], c.now)
-			}
+		for _, tp := range partitionlist.Flatten(list) {
+			c.ledger.want(tp, !c.unread[tp.Topic], c.now)
 		}
 	}
 	for i := range a.Unassigned {

@@ -121,9 +121,7 @@ func (c *classic) simulate(trigger func()) (Cost, error) {
 	}
 
 	// Discard what the ledger counted before the change; account resets it.
-	var cost Cost
-	c.ledger.account(&cost, c.now)
-	cost = Cost{}
+	c.ledger.account(c.now)
 	began := c.now
 	generation := c.broker.generation()
 	c.requests = 0
@@ -136,24 +134,22 @@ func (c *classic) simulate(trigger func()) (Cost, error) {
 
 	// Too many setbacks or events, or no event within a day, mean that the group
 	// will not settle. The context is checked only every 1024 events.
-	last := c.now
 	for events := 0; !c.settled(); events++ {
 		if c.err != nil {
-			return cost, c.err
+			return Cost{}, c.err
 		}
 		if events&1023 == 0 && ctx.Err() != nil {
-			return cost, ctx.Err()
+			return Cost{}, ctx.Err()
 		}
 		if c.setbacks.endless || events > maxEvents*(len(c.order)+1) || !c.next(c.now+24*time.Hour) {
-			return cost, fmt.Errorf("%w: %s", ErrUnsettled, c.describe())
+			return Cost{}, fmt.Errorf("%w: %s", ErrUnsettled, c.describe())
 		}
-		last = c.now
 	}
 
-	cost.Settle = last - began
+	cost := c.ledger.account(c.now)
+	cost.Settle = c.now - began
 	cost.Rounds = int(c.broker.generation() - generation)
 	cost.Requests = c.requests
-	c.ledger.account(&cost, c.now)
 	c.forget()
 	return cost, c.err
 }

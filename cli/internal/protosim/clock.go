@@ -8,8 +8,9 @@ import (
 
 // A clock holds the virtual time and the scheduled events.
 type clock struct {
-	now    time.Duration
-	events eventqueue.Queue
+	now     time.Duration
+	events  eventqueue.Queue
+	pending int // events of afterPending that have yet to run
 }
 
 // at schedules a function to run at time t, or now if t has passed.
@@ -27,4 +28,13 @@ func (c *clock) next(until time.Duration) bool {
 	c.now = at
 	do()
 	return true
+}
+
+// afterPending is like after, but the group is not stable until do has run.
+func (c *clock) afterPending(d time.Duration, do func()) {
+	c.pending++
+	c.after(d, func() {
+		c.pending--
+		do()
+	})
 }

@@ -1,6 +1,7 @@
 package protosim
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"time"
@@ -100,17 +101,13 @@ func (c Config) withDefaults() (Config, error) {
 		if *timing.value < 0 {
 			return c, fmt.Errorf("%w: %s is %v", ErrConfig, timing.name, *timing.value)
 		}
-		if *timing.value == 0 {
-			*timing.value = timing.fallback
-		}
+		*timing.value = cmp.Or(*timing.value, timing.fallback)
 	}
 
 	if c.Retries < 0 {
 		return c, fmt.Errorf("%w: %d attempts", ErrConfig, c.Retries)
 	}
-	if c.Retries == 0 {
-		c.Retries = 4
-	}
+	c.Retries = cmp.Or(c.Retries, 4)
 
 	// A session would expire between two heartbeats. The ZooKeeper model sends
 	// none.

@@ -11,6 +11,7 @@ import (
 
 	"github.com/assignkit/assignkit/cli/internal/brokerassign"
 	"github.com/assignkit/assignkit/internal/host/preview"
+	"github.com/assignkit/assignkit/internal/partitionlist"
 	rangeassign "github.com/assignkit/assignkit/strategies/range"
 	"github.com/assignkit/assignkit/strategies/sticky"
 	"github.com/assignkit/assignkit/strategy"
@@ -46,7 +47,6 @@ type server struct {
 	owners   *strategy.Table // the scenario's partition owners; set only during the initial setup
 
 	requests int
-	events   int // pending events that keep the group unstable
 	err      error
 }
 
@@ -133,9 +133,7 @@ func (s *server) simulate(ctx context.Context, change *Change) (Cost, error) {
 	}
 
 	// Discard what the ledger counted before the change; account resets it.
-	var cost Cost
-	s.ledger.account(&cost, s.now)
-	cost = Cost{}
+	s.ledger.account(s.now)
 	began := s.now
 	epoch := s.epoch
 	s.requests = 0
@@ -143,40 +141,28 @@ func (s *server) simulate(ctx context.Context, change *Change) (Cost, error) {
 
 	// Too many events, or none within a day, mean that the group will not
 	// settle. The context is checked only every 1024 events.
-	last := s.now
 	for events := 0; !s.settled(); events++ {
 		if s.err != nil {
-			return cost, s.err
+			return Cost{}, s.err
 		}
 		if events&1023 == 0 && ctx.Err() != nil {
-			return cost, ctx.Err()
+			return Cost{}, ctx.Err()
 		}
 		if events > maxEvents*(len(s.order)+1) || !s.next(s.now+24*time.Hour) {
-			return cost, fmt.Errorf("%w: epoch %d after %v", ErrUnsettled, s.epoch, s.now-began)
+			return Cost{}, fmt.Errorf("%w: epoch %d after %v", ErrUnsettled, s.epoch, s.now-began)
 		}
-		last = s.now
 	}
 
-	cost.Settle = last - began
+	cost := s.ledger.account(s.now)
+	cost.Settle = s.now - began
 	cost.Rounds = s.epoch - epoch
 	cost.Requests = s.requests
-	s.ledger.account(&cost, s.now)
 	return cost, s.err
 }
 
 // randomPhase returns a random fraction of the heartbeat interval.
 func (s *server) randomPhase() time.Duration {
 	return time.Duration(s.rng.Int64N(int64(s.cfg.Heartbeat)))
-}
-
-// afterPending schedules a function to run after d. The group does not count as
-// stable until the function has run.
-func (s *server) afterPending(d time.Duration, do func()) {
-	s.events++
-	s.after(d, func() {
-		s.events--
-		do()
-	})
 }
 
 // trigger starts all events of a change at the current time.
@@ -314,12 +300,7 @@ func (s *server) compute() {
 
 	// Members learn of their new targets through their heartbeats.
 	for _, c := range s.order {
-		c.wanted = c.wanted[:0:0]
-		for _, list := range assignment.Members[c.member] {
-			for _, p := range list.Partitions {
-				c.wanted = append(c.wanted, strategy.TopicPartition{Topic: list.Topic, Partition: p})
-			}
-		}
+		c.wanted = partitionlist.Flatten(assignment.Members[c.member])
 	}
 }
 
@@ -335,22 +316,11 @@ func (s *server) runAssignor(g *strategy.Group) (strategy.Assignment, error) {
 
 // settled reports whether every member has reached its target assignment.
 func (s *server) settled() bool {
-	if s.events > 0 || s.target != s.epoch {
+	if s.pending > 0 || s.target != s.epoch {
 		return false
 	}
-	for _, c := range s.order {
-		if c.epoch != s.target || c.unreleased || len(c.revoking) > 0 || c.busy || c.starting > 0 || c.received != nil {
-			return false
-		}
-	}
-	return true
-}
-
-func inOrder(set map[strategy.TopicPartition]bool) []strategy.TopicPartition {
-	list := make([]strategy.TopicPartition, 0, len(set))
-	for tp := range set {
-		list = append(list, tp)
-	}
-	slices.SortFunc(list, strategy.TopicPartition.Compare)
-	return list
+	return !slices.ContainsFunc(s.order, func(c *client) bool {
+		return c.epoch != s.target || c.unreleased || len(c.revoking) > 0 ||
+			c.busy || c.starting > 0 || c.received != nil
+	})
 }

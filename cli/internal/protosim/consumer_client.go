@@ -2,6 +2,7 @@ package protosim
 
 import (
 	"maps"
+	"slices"
 	"time"
 
 	"github.com/assignkit/assignkit/strategy"
@@ -139,7 +140,7 @@ func (c *client) revoke() {
 
 func (c *client) takeOver() {
 	var fresh []strategy.TopicPartition
-	for _, tp := range inOrder(c.received) {
+	for _, tp := range slices.SortedFunc(maps.Keys(c.received), strategy.TopicPartition.Compare) {
 		if !c.owned[tp] {
 			fresh = append(fresh, tp)
 		}

@@ -49,10 +49,9 @@ const Coordinator = ""
 // A Message is a request or a response. If From and To are both [Coordinator],
 // the Message instead describes an event within the coordinator.
 type Message struct {
-	Sent, Arrives time.Duration
-	From, To      string
-	Text          string
-	Lost          bool
+	Sent     time.Duration
+	From, To string
+	Text     string
 }
 
 // Failover forms a group of members and applies change. The coordinator crashes
@@ -122,10 +121,9 @@ func Failover(ctx context.Context, cfg Config, topics []strategy.Topic, assignor
 }
 
 // note records a message, if recording is on.
-func (c *classic) note(from, to, text string, sent, arrives time.Duration) {
+func (c *classic) note(from, to, text string) {
 	if c.messages != nil {
-		c.messages = append(c.messages,
-			Message{Sent: sent - c.began, Arrives: arrives - c.began, From: from, To: to, Text: text})
+		c.messages = append(c.messages, Message{Sent: c.now - c.began, From: from, To: to, Text: text})
 	}
 }
 
@@ -289,7 +287,7 @@ func (b *broker) die(state coordinator.State) {
 	}
 	b.up = false
 	b.pending = map[uint64]origin{}
-	c.note(Coordinator, Coordinator, "dies", c.now, c.now)
+	c.note(Coordinator, Coordinator, "dies")
 	for _, p := range c.order {
 		for _, lane := range []membership.Lane{membership.Group, membership.Offsets} {
 			p.lose(origin{p: p, lane: int(lane), serial: p.serials[lane]})
@@ -299,6 +297,6 @@ func (b *broker) die(state coordinator.State) {
 		b.node++
 		b.elect()
 		c.note(Coordinator, Coordinator, fmt.Sprintf("the new coordinator loaded generation %d with %d members",
-			f.recovered.Generation, len(f.recovered.Members)), c.now, c.now)
+			f.recovered.Generation, len(f.recovered.Members)))
 	})
 }

@@ -48,10 +48,8 @@ func New(cfg Config, topics []strategy.Topic, a strategy.Assignor) (*Group, erro
 		return &Group{newClassic(cfg, topics, a)}, nil
 	case ZooKeeper:
 		return &Group{newRegistry(cfg, topics)}, nil
-	case Consumer:
-		return &Group{newServer(cfg, topics, a)}, nil
 	default:
-		return nil, fmt.Errorf("%w: no protocol %q", ErrConfig, cfg.Protocol)
+		return &Group{newServer(cfg, topics, a)}, nil
 	}
 }
 

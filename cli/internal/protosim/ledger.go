@@ -1,7 +1,6 @@
 package protosim
 
 import (
-	"cmp"
 	"slices"
 	"time"
 
@@ -147,26 +146,25 @@ func (l *ledger) advance(now time.Duration) {
 	l.last = now
 }
 
-// account copies the totals to c and resets them. For a partition that still
-// has no owner, it includes the time up to now.
-func (l *ledger) account(c *Cost, now time.Duration) {
+// account returns the totals and resets them. For a partition that still has no
+// owner, it includes the time up to now.
+func (l *ledger) account(now time.Duration) Cost {
 	l.advance(now)
-	c.Unowned = l.unowned
-	c.Double = l.double
-	c.Disturbed = len(l.stopped)
+	c := Cost{Unowned: l.unowned, Double: l.double, Disturbed: len(l.stopped)}
 	for tp, e := range l.entries {
 		gap := e.longest
 		if e.workers == 0 && !e.idle {
 			gap = max(gap, now-e.since)
 			e.since = now
 		}
-		if gap > c.LongestGap || gap == c.LongestGap && gap > 0 && before(tp, c.Longest) {
+		if gap > c.LongestGap || gap == c.LongestGap && gap > 0 && tp.Compare(c.Longest) < 0 {
 			c.LongestGap, c.Longest = gap, tp
 		}
 		e.longest = 0
 	}
 	l.unowned, l.double = 0, 0
 	clear(l.stopped)
+	return c
 }
 
 // orphans returns the partitions that should have an owner but have none.
@@ -177,12 +175,6 @@ func (l *ledger) orphans() []strategy.TopicPartition {
 			list = append(list, tp)
 		}
 	}
-	slices.SortFunc(list, func(a, b strategy.TopicPartition) int {
-		return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
-	})
+	slices.SortFunc(list, strategy.TopicPartition.Compare)
 	return list
-}
-
-func before(a, b strategy.TopicPartition) bool {
-	return a.Topic < b.Topic || a.Topic == b.Topic && a.Partition < b.Partition
 }

@@ -19,8 +19,7 @@ func TestLedger(t *testing.T) {
 	l.stop(p(1), "a", false, 5*time.Second)
 	l.stop(p(0), "b", true, 6*time.Second)
 	l.start(p(0), 9*time.Second)
-	var c Cost
-	l.account(&c, 10*time.Second)
+	c := l.account(10 * time.Second)
 	want := Cost{LongestGap: 10 * time.Second, Longest: p(2), Unowned: (1 + 2 + 3 + 10) * time.Second, Double: time.Second, Disturbed: 1}
 	if c != want {
 		t.Errorf("got %+v, wanted %+v", c, want)
@@ -29,8 +28,7 @@ func TestLedger(t *testing.T) {
 		t.Errorf("orphans %v", got)
 	}
 	l.drop(p(2), 12*time.Second)
-	c = Cost{}
-	l.account(&c, 20*time.Second)
+	c = l.account(20 * time.Second)
 	if want := (Cost{Unowned: 2 * time.Second}); c != want {
 		t.Errorf("afterwards got %+v, wanted %+v", c, want)
 	}

@@ -1,6 +1,7 @@
 package protosim
 
 import (
+	"maps"
 	"slices"
 
 	"github.com/assignkit/assignkit/strategy"
@@ -21,7 +22,7 @@ func (g *Group) claims() []strategy.Member {
 		}
 	case *server:
 		for _, c := range s.order {
-			add(c.spec, strategy.ByTopic(inOrder(c.owned)))
+			add(c.spec, strategy.ByTopic(slices.SortedFunc(maps.Keys(c.owned), strategy.TopicPartition.Compare)))
 		}
 	case *registry:
 		for _, w := range s.order {

@@ -191,11 +191,10 @@ func (p *process) send(r membership.Request) {
 	o := origin{p: p, lane: int(r.Lane), serial: p.serials[r.Lane], id: r.ID}
 	body := r.Body
 	p.c.noteSetback(p, body)
-	arrives := p.c.now + p.c.cfg.RoundTrip/2
 	if text := describeMessage(body); text != "" {
-		p.c.note(p.spec.ID, Coordinator, text, p.c.now, arrives)
+		p.c.note(p.spec.ID, Coordinator, text)
 	}
-	p.c.at(arrives, func() {
+	p.c.at(p.c.now+p.c.cfg.RoundTrip/2, func() {
 		b := p.c.broker
 		switch _, finds := body.(wire.FindCoordinator); {
 		case p.gone && r.Lane != membership.Offsets: // drop an exited process's requests, except offset requests
@@ -219,7 +218,7 @@ func (p *process) deliver(o origin, body wire.Reply) {
 	}
 	text := describeMessage(body)
 	if text != "" {
-		p.c.note(Coordinator, p.spec.ID, text, p.c.now, at)
+		p.c.note(Coordinator, p.spec.ID, text)
 	}
 	p.c.at(at, func() {
 		if p.serials[o.lane] == o.serial {

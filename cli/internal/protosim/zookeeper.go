@@ -33,8 +33,7 @@ type registry struct {
 	versions []*version // oldest first
 	owners   map[strategy.TopicPartition]*watcher
 
-	ops    int
-	events int // pending notifications and removals
+	ops int
 }
 
 // A version is a past state of the registry, kept to simulate stale reads.
@@ -94,23 +93,23 @@ func (r *registry) apply(ctx context.Context, change *Change) (Cost, error) {
 // simulate applies a change and advances the clock until the group is stable.
 func (r *registry) simulate(ctx context.Context, change *Change) (Cost, error) {
 	r.now += idleTime
-	var cost Cost
-	r.ledger.account(&cost, r.now)
-	cost, began := Cost{}, r.now
+	r.ledger.account(r.now) // discard what it counted before the change
+	began := r.now
 	r.ops = 0
 	for _, w := range r.order {
 		w.most, w.failed = 0, false
 	}
 	r.trigger(change)
 	active := func(w *watcher) bool { return w.busy || w.starting > 0 }
-	for n := 0; r.events > 0 || slices.ContainsFunc(r.order, active); n++ {
+	for n := 0; r.pending > 0 || slices.ContainsFunc(r.order, active); n++ {
 		if n&1023 == 0 && ctx.Err() != nil {
-			return cost, ctx.Err()
+			return Cost{}, ctx.Err()
 		}
 		if n > maxEvents*(len(r.order)+1) || !r.next(r.now+24*time.Hour) {
-			return cost, fmt.Errorf("%w: %d events are pending after %v", ErrUnsettled, r.events, r.now-began)
+			return Cost{}, fmt.Errorf("%w: %d events are pending after %v", ErrUnsettled, r.pending, r.now-began)
 		}
 	}
+	cost := r.ledger.account(r.now)
 	cost.Settle, cost.Requests = r.now-began, r.ops
 	for _, w := range r.order {
 		cost.Rounds = max(cost.Rounds, w.most)
@@ -118,7 +117,6 @@ func (r *registry) simulate(ctx context.Context, change *Change) (Cost, error) {
 			cost.GaveUp++
 		}
 	}
-	r.ledger.account(&cost, r.now)
 	cost.Orphaned = len(r.ledger.orphans())
 	return cost, nil
 }
@@ -139,11 +137,7 @@ func (r *registry) trigger(change *Change) {
 		crashed := r.members[id]
 		crashed.gone = true
 		crashed.end()
-		r.events++
-		r.after(r.cfg.Session, func() {
-			r.events--
-			r.remove(crashed)
-		})
+		r.afterPending(r.cfg.Session, func() { r.remove(crashed) })
 	}
 
 	// A leaving member deletes each partition's node and its own, in one round
@@ -151,11 +145,8 @@ func (r *registry) trigger(change *Change) {
 	for _, id := range change.Leave {
 		leaver := r.members[id]
 		leaver.gone = true
-		leaver.leaving = true
 		leaver.end()
-		r.events++
-		r.after(r.cfg.Revoke+r.cfg.RoundTrip*time.Duration(len(leaver.nodes)+1), func() {
-			r.events--
+		r.afterPending(r.cfg.Revoke+r.cfg.RoundTrip*time.Duration(len(leaver.nodes)+1), func() {
 			r.ops += len(leaver.nodes) + 1
 			r.remove(leaver)
 		})
@@ -209,17 +200,13 @@ func (r *registry) changed() {
 		if w.gone {
 			continue
 		}
-		r.events++
 		wait := r.cfg.RoundTrip
 		// Existing members learn of the change through a ZooKeeper watch, which
 		// adds a delay. A new member rebalances at once.
 		if len(w.nodes) > 0 || w.busy || w.most > 0 || w.failed {
 			wait += time.Duration(r.rng.ExpFloat64() * float64(r.cfg.Watch))
 		}
-		r.after(wait, func() {
-			r.events--
-			w.notice()
-		})
+		r.afterPending(wait, w.notice)
 	}
 }
 
