@@ -93,9 +93,7 @@ func size(out io.Writer, width int) (columns, rows int) {
 	if f, ok := out.(term.File); ok {
 		columns, rows, _ = term.GetSize(f.Fd())
 	}
-	if columns == 0 {
-		columns = width
-	}
+	columns = cmp.Or(columns, width)
 	return columns, rows
 }
 

@@ -88,8 +88,7 @@ func mergeEntries(snapshots []*Snapshot, notes []*Note) []*entry {
 		}
 		out = append(out, next)
 	}
-	out = append(out, unmatched...)
-	return out
+	return append(out, unmatched...)
 }
 
 // absorb merges the departures and rebalance reason of n into the entry's note.
@@ -166,9 +165,7 @@ func (b *builder) order(g *Generation) {
 	if b.last == nil {
 		return
 	}
-	if d := b.last.Time.Sub(g.Time); d > 0 {
-		g.Back = d
-	}
+	g.Back = max(0, b.last.Time.Sub(g.Time))
 	switch {
 	case g.Deleted || b.last.Deleted:
 	case g.Generation < b.last.Generation:

@@ -53,7 +53,7 @@ func newClassic() *classic {
 func (c *classic) snapshot(g *grouplog.GroupValue, at time.Time, offset int64) *Snapshot {
 	s := &Snapshot{
 		Generation: g.Generation, Time: g.Since, Offset: offset, Protocol: Classic,
-		Type: c.texts.intern(g.ProtocolType), Assignor: c.texts.intern(g.Protocol), Leader: c.texts.intern(g.Leader),
+		Assignor: c.texts.intern(g.Protocol), Leader: c.texts.intern(g.Leader),
 		Members: make([]*Member, 0, len(g.Members)),
 	}
 	if g.Since.IsZero() || g.Since.Equal(c.since) { // a static member's restart keeps the old state timestamp

@@ -25,7 +25,6 @@ type Snapshot struct {
 	Time       time.Time // by the coordinator's clock
 	Offset     int64     // offset of the record that completed the snapshot, or -1
 	Protocol   Protocol
-	Type       string // protocol type of a classic group, usually "consumer"
 	Assignor   string // the assignor's protocol name; "" if unknown
 	Leader     string // member id; "" under KIP-848
 	Members    []*Member

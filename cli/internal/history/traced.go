@@ -87,7 +87,7 @@ func ReadTrace(file string, in io.Reader, group string) ([]*Snapshot, []*Note, e
 // traced converts a leader's trace line to a snapshot.
 func traced(r *trace.Rebalance, lists *subscriptions) *Snapshot {
 	s := &Snapshot{
-		Generation: r.Generation, Time: r.Time, Offset: -1, Protocol: Classic, Type: "consumer",
+		Generation: r.Generation, Time: r.Time, Offset: -1, Protocol: Classic,
 		Assignor: r.Assignor, Leader: r.Asked.Leader,
 	}
 	s.Topics = r.Asked.Topics

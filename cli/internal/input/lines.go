@@ -47,12 +47,10 @@ func (l *Lines) Next() ([]byte, error) {
 		err := l.read()
 		line := bytes.TrimSpace(l.line)
 		switch {
-		case errors.Is(err, io.EOF) && len(line) > 0:
+		case len(line) > 0 && (err == nil || errors.Is(err, io.EOF)):
 			return line, nil
 		case err != nil:
 			return nil, err
-		case len(line) > 0:
-			return line, nil
 		}
 	}
 }

@@ -9,6 +9,8 @@ import (
 	"sync/atomic"
 
 	"al.essio.dev/pkg/shellescape"
+
+	"github.com/assignkit/assignkit/cli/internal/output"
 )
 
 // Streams holds the standard streams for one run of the program. Only one
@@ -62,4 +64,15 @@ func (s *Streams) Suggest(args ...string) string { return "\n  " + s.command(arg
 
 func (s *Streams) command(args []string) string {
 	return shellescape.QuoteCommand(append([]string{s.Name}, args...))
+}
+
+// Terminal returns the settings for text on standard output.
+func (s *Streams) Terminal() output.Terminal { return output.Terminal{Width: s.Width, Color: s.Color} }
+
+// TerminalFor is like [Streams.Terminal], but sets no width for -o wide.
+func (s *Streams) TerminalFor(format output.Format) output.Terminal {
+	if format == output.Wide {
+		return output.Terminal{Color: s.Color}
+	}
+	return s.Terminal()
 }

@@ -30,19 +30,16 @@ func (w *Writer) Write(p []byte) (int, error) {
 	if w.err != nil {
 		return 0, w.err
 	}
-	if len(p) >= limit {
-		if err := w.Flush(); err != nil {
-			return 0, err
-		}
-		if err := w.write(p); err != nil {
-			return 0, err
-		}
-		return len(p), nil
-	}
 	if len(w.buf)+len(p) > limit {
 		if err := w.Flush(); err != nil {
 			return 0, err
 		}
+	}
+	if len(p) >= limit {
+		if err := w.write(p); err != nil {
+			return 0, err
+		}
+		return len(p), nil
 	}
 	w.buf = append(w.buf, p...)
 	return len(p), nil
@@ -63,4 +60,12 @@ func (w *Writer) write(p []byte) error {
 		w.err = &WriteError{Err: err}
 	}
 	return w.err
+}
+
+// Send writes p and flushes, so that the reader gets it at once.
+func (w *Writer) Send(p []byte) error {
+	if _, err := w.Write(p); err != nil {
+		return err
+	}
+	return w.Flush()
 }

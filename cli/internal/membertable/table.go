@@ -13,6 +13,7 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/assignkit/assignkit/internal/words"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -93,12 +94,10 @@ func (t *Table) Unmatched(members []strategy.Member) string {
 		}
 	}
 	const shown = 5
-	if n := len(unmatched); n == 0 {
+	if len(unmatched) == 0 {
 		return ""
-	} else if n > shown {
-		unmatched = append(unmatched[:shown], fmt.Sprintf("and %d more", n-shown))
 	}
-	return t.file + ": no member matches " + strings.Join(unmatched, ", ")
+	return t.file + ": no member matches " + strings.Join(words.First(unmatched, shown), ", ")
 }
 
 func (e *entry) describe() string {

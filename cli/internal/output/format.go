@@ -26,19 +26,16 @@ const (
 	YAML  Format = "yaml"
 )
 
+// Structured reports whether f is a format for programs to read.
+func (f Format) Structured() bool { return f == JSON || f == YAML }
+
 // AddFlag adds the -o flag to cmd. The flag accepts the given formats, and
 // defaults to the first.
 func AddFlag(cmd *cobra.Command, target *Format, formats ...Format) {
 	*target = formats[0]
 	flag := &formatValue{target: target, formats: formats, cmd: cmd}
 	cmd.Flags().VarP(flag, "output", "o", "`FORMAT`: "+flag.list())
-	_ = cmd.RegisterFlagCompletionFunc("output", func(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {
-		names := make([]string, len(formats))
-		for i, f := range formats {
-			names[i] = string(f)
-		}
-		return names, cobra.ShellCompDirectiveNoFileComp
-	})
+	_ = cmd.RegisterFlagCompletionFunc("output", cobra.FixedCompletions(flag.names(), cobra.ShellCompDirectiveNoFileComp))
 }
 
 // formatValue implements pflag.Value for the -o flag.
@@ -68,12 +65,14 @@ func (v *formatValue) Set(s string) error {
 	return nil
 }
 
-func (v *formatValue) list() string {
+func (v *formatValue) list() string { return strings.Join(v.names(), ", ") }
+
+func (v *formatValue) names() []string {
 	names := make([]string, len(v.formats))
 	for i, f := range v.formats {
 		names[i] = string(f)
 	}
-	return strings.Join(names, ", ")
+	return names
 }
 
 // Print writes a JSON document as JSON or YAML, in a single Write call.
@@ -102,6 +101,15 @@ func EncodeJSON(doc any) ([]byte, error) {
 		return nil, err
 	}
 	return b.Bytes(), nil
+}
+
+// PrintValue encodes value with [EncodeJSON], and writes it as JSON or YAML.
+func PrintValue(w io.Writer, format Format, value any) error {
+	doc, err := EncodeJSON(value)
+	if err != nil {
+		return err
+	}
+	return Print(w, format, doc)
 }
 
 // incompleteYAML follows a YAML document that was cut short, so that no parser

@@ -90,6 +90,14 @@ func Formatted(text string, value float64) Cell { return Cell{Text: text, Kind: 
 // Unknown returns the placeholder for a number that is not known.
 func Unknown() Cell { return Cell{Text: "-", Style: Faint, Kind: Missing} }
 
+// Optional returns a cell with the cleaned text, or [Unknown] if text is empty.
+func Optional(text string) Cell {
+	if text == "" {
+		return Unknown()
+	}
+	return Cell{Text: Clean(text)}
+}
+
 // Faults returns a cell with a count that is highlighted unless it is 0.
 func Faults(n int) Cell {
 	if n > 0 {
@@ -138,7 +146,7 @@ func (l Legend) Append(dst []byte, p Terminal, grids ...*Grid) []byte {
 	}
 	for _, text := range texts {
 		line := strings.Join(titles[text], ", ") + ": " + text
-		dst = append(p.Wrap(dst, Cell{Text: line, Style: Faint}), '\n')
+		dst = p.Line(dst, Faint, line)
 	}
 	return dst
 }

@@ -47,11 +47,11 @@ func (g *Grid) widths() []int {
 // Append writes the caption, the table, the legend of its columns and the notes.
 func (g *Grid) Append(dst []byte, p Terminal) []byte {
 	if g.Caption != "" {
-		dst = append(p.Wrap(dst, Cell{Text: g.Caption + ":", Style: Bold}), '\n')
+		dst = p.Line(dst, Bold, g.Caption+":")
 	}
 	dst = g.Legend.Append(g.appendRows(dst, p), p, g)
 	for _, note := range g.Notes {
-		dst = append(p.Wrap(dst, Cell{Text: note, Style: Faint}), '\n')
+		dst = p.Line(dst, Faint, note)
 	}
 	return dst
 }
@@ -76,7 +76,7 @@ func (g *Grid) appendRows(dst []byte, p Terminal) []byte {
 	dst = g.line(dst, widths, titles, p)
 	for _, r := range g.Rows {
 		if r.Cells == nil {
-			dst = append(p.Wrap(dst, Cell{Text: r.Heading, Style: Bold}), '\n')
+			dst = p.Line(dst, Bold, r.Heading)
 			continue
 		}
 		dst = g.folded(dst, widths, r.Cells, p)
@@ -103,7 +103,7 @@ func (g *Grid) groups(dst []byte, widths []int, p Terminal) []byte {
 	if !named {
 		return dst
 	}
-	return append(p.append(dst, Cell{Text: strings.TrimRight(b.String(), " "), Style: Bold}), '\n')
+	return append(p.Append(dst, Bold, strings.TrimRight(b.String(), " ")), '\n')
 }
 
 // folded writes a row, wrapping its last cell onto further lines if necessary.
@@ -140,7 +140,7 @@ func (g *Grid) line(dst []byte, widths []int, cells []Cell, p Terminal) []byte {
 				dst = append(dst, ' ')
 			}
 			pending = 0
-			dst = p.append(dst, c)
+			dst = p.Append(dst, c.Style, c.Text)
 		}
 		if !g.Columns[i].Right {
 			pending += max(0, room)

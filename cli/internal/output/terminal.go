@@ -39,15 +39,16 @@ var styles = map[Style]ansi.Style{
 
 // Append appends text to dst in the given style.
 func (p Terminal) Append(dst []byte, style Style, text string) []byte {
-	return p.append(dst, Cell{Text: text, Style: style})
+	sequence, ok := styles[style]
+	if !p.Color || !ok || text == "" {
+		return append(dst, text...)
+	}
+	return append(dst, sequence.Styled(text)...)
 }
 
-func (p Terminal) append(dst []byte, c Cell) []byte {
-	style, ok := styles[c.Style]
-	if !p.Color || !ok || c.Text == "" {
-		return append(dst, c.Text...)
-	}
-	return append(dst, style.Styled(c.Text)...)
+// Line appends text, wrapped as by [Terminal.Wrap], and ends the line.
+func (p Terminal) Line(dst []byte, style Style, text string) []byte {
+	return append(p.Wrap(dst, Cell{Style: style, Text: text}), '\n')
 }
 
 // indent is the prefix of continuation lines.

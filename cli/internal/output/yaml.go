@@ -90,7 +90,10 @@ func (y *yamlWriter) object(depth int, first bool) error {
 	y.in = y.in[1:]
 	if y.peek() == '}' {
 		y.in = y.in[1:]
-		y.empty("{}", first)
+		if !first {
+			y.out = append(y.out, ' ')
+		}
+		y.out = append(y.out, "{}\n"...)
 		return nil
 	}
 
@@ -173,13 +176,6 @@ func (y *yamlWriter) flow(first bool) bool {
 	y.out = append(y.out, '\n')
 	y.in = y.in[end+1:]
 	return true
-}
-
-func (y *yamlWriter) empty(text string, first bool) {
-	if !first {
-		y.out = append(y.out, ' ')
-	}
-	y.out = append(append(y.out, text...), '\n')
 }
 
 // more consumes a comma or the closing bracket, and reports whether elements

@@ -10,7 +10,7 @@ import (
 // wrapped.
 func AppendAdvice(dst []byte, list []clients.Advice, term output.Terminal) []byte {
 	for _, advice := range list {
-		dst = append(term.Wrap(dst, output.Cell{Text: output.Clean(advice.Text)}), '\n')
+		dst = term.Line(dst, output.Plain, output.Clean(advice.Text))
 		if advice.Line != "" {
 			dst = append(dst, "  "+output.Clean(advice.Line)+"\n"...)
 		}

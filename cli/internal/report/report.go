@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/assignkit/assignkit/cli/internal/output"
+	"github.com/assignkit/assignkit/internal/partitionlist"
 	"github.com/assignkit/assignkit/simulation"
 )
 
@@ -26,10 +27,13 @@ func EventText(results []*simulation.Result, i int, names *output.Names) string 
 func LastStep(r *simulation.Result) *simulation.Step { return &r.Steps[len(r.Steps)-1] }
 
 // Partitions returns the total number of partitions in a step.
-func Partitions(s *simulation.Step) int {
-	n := 0
-	for i := range s.Group.Topics {
-		n += int(s.Group.Topics[i].Partitions)
+func Partitions(s *simulation.Step) int { return partitionlist.Total(s.Group.Topics) }
+
+// Indexes returns the numbers from 0 to n-1.
+func Indexes(n int) []int {
+	list := make([]int, n)
+	for i := range list {
+		list[i] = i
 	}
-	return n
+	return list
 }

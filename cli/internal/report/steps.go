@@ -41,7 +41,7 @@ func (t *StepTable) Append(dst []byte, term output.Terminal) []byte {
 	}
 	dst = legend.Append(t.appendRows(dst, columns, term), term, t.grid(columns, true))
 	for _, note := range notes(t.Results) {
-		dst = append(term.Wrap(dst, output.Cell{Text: note, Style: output.Faint}), '\n')
+		dst = term.Line(dst, output.Faint, note)
 	}
 	return dst
 }
@@ -88,10 +88,7 @@ const skipped = -1
 // selectSteps returns the steps to show. For a long simulation, it returns only
 // the first and last few.
 func selectSteps(steps, strategies int, full bool) []int {
-	all := make([]int, steps)
-	for i := range all {
-		all[i] = i
-	}
+	all := Indexes(steps)
 	if full || steps*strategies <= MaxRows {
 		return all
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/judge"
 	"github.com/assignkit/assignkit/cli/internal/membername"
 	"github.com/assignkit/assignkit/cli/internal/report/description"
+	"github.com/assignkit/assignkit/internal/partitionlist"
 	"github.com/assignkit/assignkit/simulation"
 	"github.com/assignkit/assignkit/strategies/sticky"
 	"github.com/assignkit/assignkit/strategy"
@@ -35,9 +36,7 @@ func (s *Case) Describe(ctx context.Context, restarts bool) (*description.Group,
 			described.Static++
 		}
 	}
-	for i := range group.Topics {
-		described.Partitions += int(group.Topics[i].Partitions)
-	}
+	described.Partitions = partitionlist.Total(group.Topics)
 
 	if origin := s.Origin; origin != nil {
 		described.Brokers = origin.brokers

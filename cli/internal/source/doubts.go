@@ -79,7 +79,10 @@ func (s *Case) Doubts(
 	ctx = guard.ForStrategy(ctx, spec)
 	groups, probed := survey(assignor, result)
 
-	doubts = append(s.inputDoubts(), s.unlikeLeader(ctx, spec, assignor, steps)...)
+	if s.Origin != nil && len(s.Origin.roles) > 0 && s.roles == nil {
+		doubts = append(doubts, "a deploy is under way; this preview assumes that no member waits for another")
+	}
+	doubts = append(doubts, s.unlikeLeader(ctx, spec, assignor, steps)...)
 	doubts = append(doubts, result.Doubts...)
 	if slices.ContainsFunc(steps, func(s simulation.Step) bool { return s.Fallback != "" }) {
 		doubts = append(doubts, FallbackDoubt(spec))
@@ -152,14 +155,6 @@ func survey(assignor strategy.Assignor, result *simulation.Result) (witnesses, p
 }
 
 func isLabel(input string) bool { return strings.HasPrefix(input, strategy.InputLabels) }
-
-// inputDoubts returns the doubts that apply to any strategy.
-func (s *Case) inputDoubts() (doubts []string) {
-	if s.Origin != nil && len(s.Origin.roles) > 0 && s.roles == nil {
-		doubts = append(doubts, "a deploy is under way; this preview assumes that no member waits for another")
-	}
-	return doubts
-}
 
 // MissingDoubt says that a strategy reads inputs that are missing.
 func MissingDoubt(spec string, names []string) string {

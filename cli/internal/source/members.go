@@ -319,8 +319,7 @@ func setProperty(event *simulation.Set, key, value string) error {
 		if err != nil || n < 0 || n > strategy.MaxCapacity {
 			return fmt.Errorf("capacity %q is not a number from 0 to %d", value, strategy.MaxCapacity)
 		}
-		capacity := int32(n)
-		event.Capacity = &capacity
+		event.Capacity = new(int32(n))
 
 	case key == "rack":
 		event.Rack = &value

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/assignkit/assignkit/cli/internal/clientassign"
 	"github.com/assignkit/assignkit/cli/internal/clients"
@@ -55,25 +56,30 @@ func (s *Case) OwnStrategy(ctx context.Context) (*OwnStrategy, error) {
 	own.eitherSarama = spec == saramaTextOrder && s.orderMayMatter() && s.isKeptBy(ctx, saramaNumberOrder)
 	own.Approximate = !own.Reproduces || own.Inferred || own.whyInexact(&s.Scenario.Group) != ""
 
-	for _, other := range s.candidateModels() {
-		fits := own.Inferred && own.rival == "" && other != spec && s.isKeptBy(ctx, other)
-		if fits {
-			own.rival = s.contrast(ctx, spec, other)
-		}
+	if own.Inferred {
+		own.rival = s.contrast(ctx, spec)
 	}
 	return own, strategy.Close(a)
 }
 
-// contrast returns [OwnStrategy.rival] for another model, or "" if both predict
-// the same. It quotes no moves, because those depend on the order of member IDs.
-func (s *Case) contrast(ctx context.Context, spec, other string) string {
-	skew, moves := s.predict(ctx, spec)
-	otherSkew, otherMoves := s.predict(ctx, other)
-	switch {
-	case otherSkew != skew:
-		return ". " + other + " also fits, and predicts " + otherSkew
-	case otherMoves != moves:
-		return ". " + other + " also fits, and predicts other moves"
+// contrast returns [OwnStrategy.rival] for the first other model that fits and
+// predicts something else than spec, or "". It quotes no moves, because those
+// depend on the order of member IDs.
+func (s *Case) contrast(ctx context.Context, spec string) string {
+	assumed := sync.OnceValues(func() (string, int) { return s.predict(ctx, spec) })
+	for _, other := range s.candidateModels() {
+		if other == spec || !s.isKeptBy(ctx, other) {
+			continue
+		}
+
+		skew, moves := assumed()
+		otherSkew, otherMoves := s.predict(ctx, other)
+		switch {
+		case otherSkew != skew:
+			return ". " + other + " also fits, and predicts " + otherSkew
+		case otherMoves != moves:
+			return ". " + other + " also fits, and predicts other moves"
+		}
 	}
 	return ""
 }

@@ -81,7 +81,7 @@ func (o *Options) replayTrace(ctx context.Context, file string, text io.Reader) 
 			return nil, err
 		}
 	}
-	o.Say(o.pastNote(past))
+	o.Say(o.IO.Name + ": " + PastNote(past))
 
 	// The scenario is useful even if the recorded result cannot be shown.
 	replayed := Case{Scenario: past.Scenario, Past: past, Anonymous: &anonymous}
@@ -141,13 +141,8 @@ func (o *Options) readPast(file string, lines traceLines, group string) (*replay
 	return p, nil
 }
 
-// Note describes the origin of a group's history for the user.
-func (o *Options) Note(p *replay.Past) string {
-	return strings.TrimPrefix(o.pastNote(p), o.IO.Name+": ")
-}
-
-// pastNote describes how much of the group's history the trace covers.
-func (o *Options) pastNote(past *replay.Past) string {
+// PastNote describes how much of the group's history the trace covers.
+func PastNote(past *replay.Past) string {
 	names := make([]string, len(past.Assignors))
 	for i, name := range past.Assignors {
 		names[i] = cmp.Or(output.Clean(name), "an unnamed assignor")
@@ -157,8 +152,7 @@ func (o *Options) pastNote(past *replay.Past) string {
 	if past.Generations == 1 {
 		which = fmt.Sprintf("generation %d, at %s", past.Last, past.To.Format(time.RFC3339))
 	}
-	note := fmt.Sprintf("%s: group %s: %s, assigned by %s",
-		o.IO.Name, output.Clean(past.Group), which, strings.Join(names, ", "))
+	note := fmt.Sprintf("group %s: %s, assigned by %s", output.Clean(past.Group), which, strings.Join(names, ", "))
 
 	// Lines that a consumer wrote have no source, and need no mention.
 	var sources []string

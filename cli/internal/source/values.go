@@ -123,10 +123,8 @@ func Topics(text string) ([]strategy.Topic, error) {
 			return nil, fmt.Errorf("%s=%s: the maximum is %d partitions", name, number, strategy.MaxPartitions)
 		}
 
-		for _, other := range out[:i] {
-			if other.Name == name {
-				return nil, fmt.Errorf("topic %s is listed twice", name)
-			}
+		if slices.ContainsFunc(out[:i], func(other strategy.Topic) bool { return other.Name == name }) {
+			return nil, fmt.Errorf("topic %s is listed twice", name)
 		}
 		out[i] = strategy.Topic{Name: name, Partitions: int32(count)}
 	}

@@ -1,8 +1,10 @@
 package connect
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"io"
 	"net"
 	"strings"
 	"time"
@@ -104,3 +106,17 @@ type dialError struct {
 
 func (e *dialError) Error() string { return "dialling " + e.addr + ": " + e.err.Error() }
 func (e *dialError) Unwrap() error { return e.err }
+
+// Use connects to the cluster, calls work, and closes the client. Cancelling
+// ctx cuts the connections, and Use then returns the context's error.
+func (o *Options) Use(ctx context.Context, warn io.Writer, work func(*Client) error) error {
+	client, err := o.Dial(ctx, warn)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = client.Close() }()
+	defer context.AfterFunc(ctx, client.Cut)()
+
+	err = work(client)
+	return cmp.Or(ctx.Err(), err)
+}

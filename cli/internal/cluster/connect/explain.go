@@ -1,6 +1,7 @@
 package connect
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -78,10 +79,7 @@ func (c *Client) denied(err error, resource Resource, needs []Access) error {
 			commands = append(commands, fmt.Sprintf("--operation %s %s", n.Operation, n.flag()))
 		}
 	}
-	who := c.target.user
-	if who == "" {
-		who = "the user of this connection"
-	}
+	who := cmp.Or(c.target.user, "the user of this connection")
 	if len(missing) == 0 {
 		return &Error{Kind: ErrDenied, Cause: err,
 			Text: fmt.Sprintf("%s is not authorized: missing ACL on %s", who, resource)}

@@ -1,6 +1,7 @@
 package connect
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"os"
@@ -107,9 +108,7 @@ func (o *Options) resolve(warn io.Writer) (*target, error) {
 			return nil, fmt.Errorf("ASSIGNKIT_BROKERS: %w", err)
 		}
 	}
-	if resolved.timeout == 0 {
-		resolved.timeout = defaultTimeout
-	}
+	resolved.timeout = cmp.Or(resolved.timeout, defaultTimeout)
 
 	switch {
 	case len(resolved.brokers) == 0 && o.commandConfig != "":
@@ -150,8 +149,7 @@ func (s settings) checkEmbedded() error {
 func (t *target) checkTLS(flags settings) error {
 	switch {
 	case t.tls == nil:
-		on := t.secures()
-		t.tls = &on
+		t.tls = new(t.secures())
 	case !*t.tls && flags.secures():
 		return cmdutil.Usage("--tls=false cannot be used with other --tls-* flags")
 	}

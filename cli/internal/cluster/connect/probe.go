@@ -264,12 +264,10 @@ func (p *prober) silent(cause error, text string, args ...any) error {
 }
 
 func (p *prober) perhapsTLS() string {
-	if p.secured == nil && p.target.tlsFile != "" {
-		return "; if it uses TLS, " + p.target.switchTLS("")
-	} else if p.secured == nil {
-		return "; if it uses TLS, add --tls"
+	if p.secured != nil {
+		return ""
 	}
-	return ""
+	return "; if it uses TLS, " + p.target.switchTLS("add --tls")
 }
 
 // speaksTLS tries a handshake without verifying the certificate. It sends no

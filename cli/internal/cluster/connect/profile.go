@@ -1,6 +1,7 @@
 package connect
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -37,10 +38,7 @@ func (o *Options) configPath() (string, error) {
 // readProfile returns the settings of the selected profile. If none is
 // selected, it returns empty settings without reading the file.
 func (o *Options) readProfile() (settings, error) {
-	name := o.profile
-	if name == "" {
-		name = os.Getenv("ASSIGNKIT_PROFILE")
-	}
+	name := cmp.Or(o.profile, os.Getenv("ASSIGNKIT_PROFILE"))
 	if name == "" {
 		if o.file != "" {
 			return settings{}, cmdutil.Usage("--config requires --profile, to select one of the file's profiles")
@@ -174,8 +172,7 @@ func (c *configFile) tls(n *yaml.Node, s *settings) error {
 	if n.Kind == yaml.ScalarNode {
 		return c.yesNo(&s.tls)(n)
 	}
-	on := true
-	s.tls = &on
+	s.tls = new(true)
 	return c.mapping(n, "tls", keys{
 		"ca":          c.file(&s.tlsCA),
 		"cert":        c.file(&s.tlsCert),

@@ -1,6 +1,7 @@
 package connect
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net"
@@ -62,23 +63,18 @@ func (s settings) or(base settings) settings {
 	if len(s.brokers) == 0 {
 		s.brokers = base.brokers
 	}
-	for _, b := range []struct{ s, base **bool }{{&s.tls, &base.tls}, {&s.tlsInsecure, &base.tlsInsecure}} {
-		if *b.s == nil {
-			*b.s = *b.base
-		}
-	}
-	for _, t := range []struct{ s, base *string }{
-		{&s.tlsCA, &base.tlsCA}, {&s.tlsCert, &base.tlsCert}, {&s.tlsKey, &base.tlsKey}, {&s.tlsServerName, &base.tlsServerName},
-		{&s.mechanism, &base.mechanism}, {&s.user, &base.user}, {&s.passwordFile, &base.passwordFile}, {&s.tokenFile, &base.tokenFile},
-		{&s.version, &base.version},
-	} {
-		if *t.s == "" {
-			*t.s = *t.base
-		}
-	}
-	if s.timeout == 0 {
-		s.timeout = base.timeout
-	}
+	s.tls = cmp.Or(s.tls, base.tls)
+	s.tlsCA = cmp.Or(s.tlsCA, base.tlsCA)
+	s.tlsCert = cmp.Or(s.tlsCert, base.tlsCert)
+	s.tlsKey = cmp.Or(s.tlsKey, base.tlsKey)
+	s.tlsServerName = cmp.Or(s.tlsServerName, base.tlsServerName)
+	s.tlsInsecure = cmp.Or(s.tlsInsecure, base.tlsInsecure)
+	s.mechanism = cmp.Or(s.mechanism, base.mechanism)
+	s.user = cmp.Or(s.user, base.user)
+	s.passwordFile = cmp.Or(s.passwordFile, base.passwordFile)
+	s.tokenFile = cmp.Or(s.tokenFile, base.tokenFile)
+	s.version = cmp.Or(s.version, base.version)
+	s.timeout = cmp.Or(s.timeout, base.timeout)
 	s.properties = base.properties
 	return s
 }
@@ -91,9 +87,8 @@ func (s settings) secures() bool {
 // addFlags adds the flags for the settings that a profile can also contain.
 func (s *settings) addFlags(cmd *cobra.Command) {
 	flags := cmd.Flags()
-	flags.Var(&value{kind: "list", set: func(text string) (err error) { s.brokers, err = addresses(text); return err }},
-		"brokers", "bootstrap brokers, `HOST:PORT`,...; \"embedded\" starts an in-process cluster with sample data "+
-			"(default $ASSIGNKIT_BROKERS)")
+	flags.Func("brokers", "bootstrap brokers, `HOST:PORT`,...; \"embedded\" starts an in-process cluster with sample data "+
+		"(default $ASSIGNKIT_BROKERS)", func(text string) (err error) { s.brokers, err = addresses(text); return err })
 	addBool(flags, &s.tls, "tls",
 		"connect with TLS; implied by any --tls-* flag; PLAIN and OAUTHBEARER need --tls or --tls=false")
 	flags.StringVar(&s.tlsCA, "tls-ca", "", "trust the CA certificates in `FILE` (PEM) instead of the system's")
@@ -103,17 +98,15 @@ func (s *settings) addFlags(cmd *cobra.Command) {
 		"verify broker certificates against `NAME` instead of the host name")
 	addBool(flags, &s.tlsInsecure, "tls-insecure",
 		"skip certificate verification; this allows man-in-the-middle attacks")
-	flags.Var(&value{kind: "mechanism", set: s.setMechanism}, "sasl",
-		"SASL `MECHANISM`: PLAIN, SCRAM-SHA-256, SCRAM-SHA-512 or OAUTHBEARER")
+	flags.Func("sasl", "SASL `MECHANISM`: PLAIN, SCRAM-SHA-256, SCRAM-SHA-512 or OAUTHBEARER", s.setMechanism)
 	flags.StringVar(&s.user, "sasl-user", "", "SASL user `NAME`")
 	flags.StringVar(&s.passwordFile, "sasl-password-file", "",
 		"read the SASL password from `FILE` (default: use $ASSIGNKIT_SASL_PASSWORD)")
 	flags.StringVar(&s.tokenFile, "sasl-token-file", "",
 		"read the OAUTHBEARER token from `FILE` at each authentication")
-	flags.Var(&value{kind: "duration", set: s.setTimeout}, "timeout",
-		"wait at most `DURATION` for a connection or a response (default 10s)")
-	flags.Var(&value{kind: "version", set: s.setVersion}, "kafka-version",
-		"use only requests that Kafka `VERSION` supports (default: the brokers' version)")
+	flags.Func("timeout", "wait at most `DURATION` for a connection or a response (default 10s)", s.setTimeout)
+	flags.Func("kafka-version",
+		"use only requests that Kafka `VERSION` supports (default: the brokers' version)", s.setVersion)
 
 	_ = cmd.RegisterFlagCompletionFunc("sasl", cobra.FixedCompletions(mechanisms, cobra.ShellCompDirectiveNoFileComp))
 	_ = cmd.RegisterFlagCompletionFunc("brokers", cobra.FixedCompletions([]string{Embedded}, cobra.ShellCompDirectiveNoFileComp))
@@ -121,16 +114,6 @@ func (s *settings) addFlags(cmd *cobra.Command) {
 		_ = cmd.RegisterFlagCompletionFunc(name, cobra.NoFileCompletions)
 	}
 }
-
-// value is a flag that a function parses.
-type value struct {
-	kind string
-	set  func(string) error
-}
-
-func (v *value) String() string         { return "" }
-func (v *value) Type() string           { return v.kind }
-func (v *value) Set(value string) error { return v.set(value) }
 
 // optional is a flag that is true, false or not given.
 type optional struct{ at **bool }
@@ -141,8 +124,7 @@ func (o *optional) IsBoolFlag() bool { return true }
 func (o *optional) Set(text string) error {
 	switch text {
 	case "true", "false":
-		b := text == "true"
-		*o.at = &b
+		*o.at = new(text == "true")
 		return nil
 	}
 	return cmdutil.Usage("must be true or false")

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -157,8 +158,7 @@ func (s *session) coordinate(p *Placement) error {
 		case s.ctx.Err() != nil:
 			return s.ctx.Err()
 		case err == nil:
-			b := s.coordinator
-			g.Broker = &b
+			g.Broker = new(s.coordinator)
 		case errors.Is(err, sarama.ErrGroupAuthorizationFailed), notReady(err),
 			errors.Is(err, sarama.ErrInvalidGroupId):
 			g.Err = s.explain(err, describeGroup(g.Group))
@@ -213,9 +213,7 @@ func (s *session) names() ([]string, error) {
 	}
 	var names []string
 	for _, b := range brokers {
-		for name := range b.resp.Groups {
-			names = append(names, name)
-		}
+		names = slices.AppendSeq(names, maps.Keys(b.resp.Groups))
 	}
 	slices.Sort(names)
 	return slices.Compact(names), nil

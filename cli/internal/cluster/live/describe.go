@@ -59,12 +59,7 @@ func (s *session) describe(coordinator Broker, names []string) []Result {
 // describeConsumer fills in the results for KIP-848 groups, and removes them
 // from the map of pending results.
 func (s *session) describeConsumer(coordinator Broker, pending map[string]*Result) error {
-	req := sarama.NewConsumerGroupDescribeRequest(s.version())
-	req.GroupIDs = slices.Sorted(maps.Keys(pending))
-	resp, err := s.ask(s.broker(coordinator.ID),
-		func(b *sarama.Broker) (*sarama.ConsumerGroupDescribeResponse, error) {
-			return b.ConsumerGroupDescribe(req)
-		})
+	resp, err := s.askConsumer(coordinator, slices.Sorted(maps.Keys(pending)))
 	if errors.Is(err, sarama.ErrUnsupportedVersion) {
 		// All groups stay pending, so the caller tries DescribeGroups.
 		return nil
@@ -123,10 +118,7 @@ func consumerMember(d *sarama.ConsumerGroupMemberDescription) Member {
 // describeClassic fills in the results for classic groups, and removes them
 // from the map of pending results.
 func (s *session) describeClassic(coordinator Broker, open map[string]*Result) error {
-	req := s.describeRequest(slices.Sorted(maps.Keys(open))...)
-	resp, err := s.ask(s.broker(coordinator.ID), func(b *sarama.Broker) (*sarama.DescribeGroupsResponse, error) {
-		return b.DescribeGroups(req)
-	})
+	resp, err := s.askClassic(coordinator, slices.Sorted(maps.Keys(open)))
 	if err != nil {
 		return err
 	}
@@ -164,10 +156,20 @@ func classicGroup(coordinator Broker, d *sarama.GroupDescription) *Group {
 	return g
 }
 
-func (s *session) describeRequest(names ...string) *sarama.DescribeGroupsRequest {
+func (s *session) askClassic(coordinator Broker, names []string) (*sarama.DescribeGroupsResponse, error) {
 	v := choose(s.version(),
 		sarama.V0_9_0_0, sarama.V0_11_0_0, sarama.V2_0_0_0, sarama.V2_3_0_0, sarama.V2_4_0_0, sarama.V2_4_0_0)
-	return &sarama.DescribeGroupsRequest{Version: v, Groups: names}
+	return s.ask(s.broker(coordinator.ID), func(b *sarama.Broker) (*sarama.DescribeGroupsResponse, error) {
+		return b.DescribeGroups(&sarama.DescribeGroupsRequest{Version: v, Groups: names})
+	})
+}
+
+func (s *session) askConsumer(coordinator Broker, names []string) (*sarama.ConsumerGroupDescribeResponse, error) {
+	req := sarama.NewConsumerGroupDescribeRequest(s.version())
+	req.GroupIDs = names
+	return s.ask(s.broker(coordinator.ID), func(b *sarama.Broker) (*sarama.ConsumerGroupDescribeResponse, error) {
+		return b.ConsumerGroupDescribe(req)
+	})
 }
 
 // classicMembers decodes the members' subscriptions and assignments.

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/assignkit/assignkit/internal/suggest"
+	"github.com/assignkit/assignkit/internal/words"
 )
 
 // The kinds of [GroupError].
@@ -48,17 +49,10 @@ func noGroup(name string, others []string) error {
 		e.Text += fmt.Sprintf("; did you mean %q?", near)
 	}
 	shown := slices.Sorted(slices.Values(others))
-	rest := len(shown) - maxNamed
-	if rest > 0 {
-		shown = shown[:maxNamed]
-	}
 	for i := range shown {
 		shown[i] = quoteOdd(shown[i])
 	}
-	list := strings.Join(shown, ", ")
-	if rest > 0 {
-		list += fmt.Sprintf(" and %d more", rest)
-	}
+	list := words.List(shown, maxNamed)
 	if strings.HasSuffix(e.Text, "?") {
 		e.Text += " Available groups: " + list
 	} else {

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
 
 	"github.com/IBM/sarama"
 	"golang.org/x/sync/errgroup"
@@ -121,9 +122,9 @@ func (s *session) listEach() ([]listing, error) {
 	brokers := s.client.Brokers()
 	slices.SortFunc(brokers, func(a, b *sarama.Broker) int { return cmp.Compare(a.ID(), b.ID()) })
 	out := make([]listing, len(brokers))
-	var work errgroup.Group
+	var work sync.WaitGroup
 	for i, b := range brokers {
-		work.Go(func() error {
+		work.Go(func() {
 			v := choose(s.version(), sarama.V0_9_0_0, sarama.V0_11_0_0, sarama.V2_0_0_0, sarama.V2_4_0_0, sarama.V2_6_0_0, sarama.V3_8_0_0)
 			resp, err := s.ask(s.broker(b.ID()), func(b *sarama.Broker) (*sarama.ListGroupsResponse, error) {
 				return b.ListGroups(&sarama.ListGroupsRequest{Version: v})
@@ -132,10 +133,10 @@ func (s *session) listEach() ([]listing, error) {
 				err = resp.Err
 			}
 			out[i] = listing{broker: Broker{ID: b.ID(), Addr: b.Addr()}, resp: resp, err: s.explain(err, needs)}
-			return nil
 		})
 	}
-	return out, work.Wait()
+	work.Wait()
+	return out, nil
 }
 
 // summaries describes the groups of one broker.
@@ -173,8 +174,7 @@ func (s *session) summaries(l listing) ([]Summary, error) {
 // countClassic adds each group's state, assignor and member count. It skips a
 // group that was deleted or has moved since it was listed.
 func (s *session) countClassic(b Broker, names []string, to map[string]*Summary) error {
-	req := s.describeRequest(names...)
-	resp, err := s.ask(s.broker(b.ID), func(b *sarama.Broker) (*sarama.DescribeGroupsResponse, error) { return b.DescribeGroups(req) })
+	resp, err := s.askClassic(b, names)
 	if err != nil {
 		return err
 	}
@@ -189,11 +189,7 @@ func (s *session) countClassic(b Broker, names []string, to map[string]*Summary)
 }
 
 func (s *session) countConsumer(b Broker, names []string, to map[string]*Summary) error {
-	req := sarama.NewConsumerGroupDescribeRequest(s.version())
-	req.GroupIDs = names
-	resp, err := s.ask(s.broker(b.ID), func(b *sarama.Broker) (*sarama.ConsumerGroupDescribeResponse, error) {
-		return b.ConsumerGroupDescribe(req)
-	})
+	resp, err := s.askConsumer(b, names)
 	if err != nil {
 		return err
 	}

@@ -1,7 +1,6 @@
 package live
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -115,16 +114,20 @@ func (s *session) fetchReports(name string) (reportBlocks, error) {
 	if err := s.findCoordinator(name); err != nil {
 		return nil, err
 	}
+	return s.fetchOffsets(name)
+}
+
+// fetchOffsets asks the session's coordinator for a group's committed offsets.
+// A group that does not exist has none.
+func (s *session) fetchOffsets(name string) (reportBlocks, error) {
 	resp, err := s.ask(s.broker(s.coordinator.ID), func(b *sarama.Broker) (*sarama.OffsetFetchResponse, error) {
 		return b.FetchOffset(sarama.NewOffsetFetchRequest(s.version(), name, nil))
 	})
 	if err != nil {
 		return nil, err
 	}
-	fetched := &sarama.OffsetFetchResponseGroup{Blocks: resp.Blocks, Err: resp.Err}
-	if resp.Version >= 8 {
-		fetched = cmp.Or(resp.GetGroup(name), fetched)
-	}
+
+	fetched := fetchedFor(resp, name)
 	if fetched.Err != sarama.ErrNoError && !errors.Is(fetched.Err, sarama.ErrGroupIDNotFound) {
 		return nil, fetched.Err
 	}

@@ -39,10 +39,7 @@ func LookUp(ctx context.Context, client *connect.Client, lookups []Lookup) (map[
 	if err != nil {
 		return nil, err
 	}
-	described := map[string]*sarama.TopicMetadata{}
-	for _, t := range meta.Topics {
-		described[t.Name] = t
-	}
+	described := topicsByName(meta)
 	found, e := map[Lookup]int64{}, s.newEnds()
 	for round, times := range inRounds(lookups) {
 		partitions := slices.SortedFunc(maps.Keys(times), strategy.TopicPartition.Compare)

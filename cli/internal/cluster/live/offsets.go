@@ -13,6 +13,7 @@ import (
 
 	"github.com/assignkit/assignkit/cli/internal/cluster/connect"
 	"github.com/assignkit/assignkit/cli/internal/cluster/listoffsets"
+	"github.com/assignkit/assignkit/internal/partitionlist"
 	"github.com/assignkit/assignkit/internal/words"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -110,13 +111,11 @@ func (s *session) ends(groups []*Group, described map[string]*sarama.TopicMetada
 	lookup := s.newEnds()
 	lookup.ask(wanted, described)
 	if retry := lookup.moved; len(retry) > 0 && s.ctx.Err() == nil {
-		meta, err := s.metadata(names(retry))
+		meta, err := s.metadata(partitionlist.NamesOf(retry))
 		if err != nil {
 			return err
 		}
-		for _, t := range meta.Topics {
-			described[t.Name] = t
-		}
+		maps.Copy(described, topicsByName(meta))
 		lookup.moved = nil
 		lookup.ask(retry, described)
 	}
@@ -257,15 +256,4 @@ func RemarkPastEnd(past map[strategy.TopicPartition]int64) []string {
 	}
 	return []string{fmt.Sprintf("commits are up to %d records past the log's end, so the lag counts as 0, in %s",
 		slices.Max(slices.Collect(maps.Values(past))), words.Clip(strings.Join(list, ", "), 80))}
-}
-
-// names returns the topics of a sorted list of partitions.
-func names(list []strategy.TopicPartition) []string {
-	var out []string
-	for _, tp := range list {
-		if n := len(out); n == 0 || out[n-1] != tp.Topic {
-			out = append(out, tp.Topic)
-		}
-	}
-	return out
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/IBM/sarama"
 
 	"github.com/assignkit/assignkit/cli/internal/cluster/connect"
+	"github.com/assignkit/assignkit/internal/partitionlist"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -72,10 +73,8 @@ func MeasureRates(ctx context.Context, client *connect.Client, topics []strategy
 	if len(watched) == 0 {
 		return rates, nil
 	}
-	select {
-	case <-time.After(RateWatch):
-	case <-ctx.Done():
-		return Rates{}, ctx.Err()
+	if err := requests.sleep(RateWatch); err != nil {
+		return Rates{}, err
 	}
 
 	later, err := requests.offsetsAt(watched, sarama.OffsetNewest)
@@ -96,14 +95,11 @@ func (s *session) offsetsAt(list []strategy.TopicPartition, at int64) (map[strat
 	if len(list) == 0 {
 		return e.found, nil
 	}
-	meta, err := s.metadata(names(list))
+	meta, err := s.metadata(partitionlist.NamesOf(list))
 	if err != nil {
 		return nil, err
 	}
-	described := map[string]*sarama.TopicMetadata{}
-	for _, t := range meta.Topics {
-		described[t.Name] = t
-	}
+	described := topicsByName(meta)
 	e.times = map[strategy.TopicPartition]int64{}
 	for _, p := range list {
 		e.times[p] = at

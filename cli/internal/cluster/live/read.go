@@ -157,10 +157,8 @@ func notReady(err error) bool {
 }
 
 func (s *session) sleep(d time.Duration) error {
-	t := time.NewTimer(d)
-	defer t.Stop()
 	select {
-	case <-t.C:
+	case <-time.After(d):
 		return nil
 	case <-s.ctx.Done():
 		return s.ctx.Err()

@@ -51,8 +51,7 @@ func Remove(ctx context.Context, client *connect.Client, group string, members [
 			identity.MemberId = members[i].ID
 		}
 		if req.Version == 5 {
-			reason := removeReason
-			identity.Reason = &reason
+			identity.Reason = new(removeReason)
 		}
 		req.Members = append(req.Members, identity)
 	}

@@ -47,10 +47,7 @@ func (s *session) topics(groups []*Group) error {
 	for _, b := range meta.Brokers {
 		racks[b.ID()] = b.Rack()
 	}
-	described := map[string]*sarama.TopicMetadata{}
-	for _, t := range meta.Topics {
-		described[t.Name] = t
-	}
+	described := topicsByName(meta)
 
 	// A metadata response for all topics omits those that the user may not
 	// describe. Request the omitted topics by name, to learn whether they are
@@ -61,9 +58,7 @@ func (s *session) topics(groups []*Group) error {
 		if err != nil {
 			return err
 		}
-		for _, t := range more.Topics {
-			described[t.Name] = t
-		}
+		maps.Copy(described, topicsByName(more))
 	}
 
 	for _, g := range groups {
@@ -98,6 +93,14 @@ func (s *session) metadata(topics []string) (*sarama.MetadataResponse, error) {
 	req := sarama.NewMetadataRequest(s.version(), topics)
 	resp, err := s.askAny(func(b *sarama.Broker) (*sarama.MetadataResponse, error) { return b.GetMetadata(req) })
 	return resp, s.explain(err, anyTopic)
+}
+
+func topicsByName(meta *sarama.MetadataResponse) map[string]*sarama.TopicMetadata {
+	described := map[string]*sarama.TopicMetadata{}
+	for _, t := range meta.Topics {
+		described[t.Name] = t
+	}
+	return described
 }
 
 // topicNames lists the topics that are subscribed, are assigned or have

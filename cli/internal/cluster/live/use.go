@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 
-	"github.com/IBM/sarama"
-
 	"github.com/assignkit/assignkit/cli/internal/cluster/connect"
 )
 
@@ -38,24 +36,13 @@ func ReadUse(ctx context.Context, client *connect.Client, name string) (Use, err
 
 // commitMetadata returns the metadata of each of a group's committed offsets.
 func (s *session) commitMetadata(name string) (list []string, err error) {
-	request := sarama.NewOffsetFetchRequest(s.version(), name, nil)
-	response, err := s.ask(s.broker(s.coordinator.ID), func(b *sarama.Broker) (*sarama.OffsetFetchResponse, error) {
-		return b.FetchOffset(request)
-	})
-	if err != nil {
-		return nil, err
-	}
-
-	fetched := fetchedFor(response, name)
-	if fetched.Err != sarama.ErrNoError && fetched.Err != sarama.ErrGroupIDNotFound {
-		return nil, fetched.Err
-	}
-	for _, blocks := range fetched.Blocks {
+	topics, err := s.fetchOffsets(name)
+	for _, blocks := range topics {
 		for _, block := range blocks {
 			if block.Offset >= 0 {
 				list = append(list, block.Metadata)
 			}
 		}
 	}
-	return list, nil
+	return list, err
 }

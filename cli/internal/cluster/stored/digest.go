@@ -126,9 +126,7 @@ func (d *Digest) MisplacedNames() []string { return slices.Sorted(maps.Keys(d.mi
 
 // Offsets returns the newest commit or tombstone of each partition, in order.
 func (g *Group) Offsets() []*Held {
-	list := slices.Collect(maps.Values(g.Commits))
-	slices.SortFunc(list, func(a, b *Held) int { return a.Record.At.Compare(b.Record.At) })
-	return list
+	return slices.SortedFunc(maps.Values(g.Commits), func(a, b *Held) int { return a.Record.At.Compare(b.Record.At) })
 }
 
 // Empty reports whether the group has no records. Such a group never existed,

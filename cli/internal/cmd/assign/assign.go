@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"slices"
 	"strconv"
 
@@ -298,7 +299,7 @@ func (w *lineAssigner) checkConstraints(ctx context.Context, t *strategy.Table, 
 
 // table formats one assignment as a table.
 func (w *lineAssigner) table(where string, answer *strategy.Assignment, problem error) []byte {
-	term := output.Terminal{Width: w.opts.io.Width, Color: w.opts.io.Color}
+	term := w.opts.io.TerminalFor(w.opts.format)
 	var text []byte
 	if w.answered > 1 {
 		text = append(text, '\n')
@@ -311,15 +312,10 @@ func (w *lineAssigner) table(where string, answer *strategy.Assignment, problem 
 	}
 	text = append(text, '\n')
 
-	ids := make([]string, 0, len(answer.Members))
-	for id := range answer.Members {
-		ids = append(ids, id)
-	}
-	slices.SortFunc(ids, words.CompareNatural)
+	ids := slices.SortedFunc(maps.Keys(answer.Members), words.CompareNatural)
 	names := output.ShortNames(ids, term.Width)
 	if w.opts.format == output.Wide {
 		names = output.FullNames()
-		term.Width = 0
 	}
 
 	grid := output.Grid{Columns: []output.Column{

@@ -4,7 +4,6 @@
 package bench
 
 import (
-	"context"
 	"maps"
 	"slices"
 	"strings"
@@ -48,10 +47,11 @@ type options struct {
 	failWorse  bool
 	format     output.Format
 
-	parsed  specs.List
-	labels  specs.Labels
-	remarks []string  // notes on how to read the results
-	own     *ownGroup // nil unless groupFlags give a group
+	verdicts verdicts
+	parsed   specs.List
+	labels   specs.Labels
+	remarks  []string  // notes on how to read the results
+	own      *ownGroup // nil unless groupFlags give a group
 
 	// fails says by label whether a strategy has failed an assertion in any run.
 	// It is empty if no run had assertions.
@@ -197,14 +197,10 @@ const example = `  assignctl bench --list
   assignctl bench --workload growth -o csv --steps
   assignctl bench --workload rolling/one --html rolling.html`
 
-// NewCommand returns the command. If runF is not nil, the command calls it
-// instead of [run].
-func NewCommand(io *iostreams.Streams, runF func(context.Context, *options) error) *cobra.Command {
+// NewCommand returns the command.
+func NewCommand(io *iostreams.Streams) *cobra.Command {
 	opts := &options{io: io}
 	opts.groupFlags.IO = io
-	if runF == nil {
-		runF = run
-	}
 	cmd := &cobra.Command{
 		Use:     "bench",
 		Short:   "Compare strategies on production-like workloads",
@@ -216,7 +212,7 @@ func NewCommand(io *iostreams.Streams, runF func(context.Context, *options) erro
 			if err := opts.check(cmd); err != nil {
 				return err
 			}
-			return runF(cmd.Context(), opts)
+			return run(cmd.Context(), opts)
 		},
 	}
 	opts.addFlags(cmd)

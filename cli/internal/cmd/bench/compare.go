@@ -20,10 +20,7 @@ type comparing struct {
 	suite         *bench.Suite
 	before, after *baseline
 	contrast      *contrast // set by settle
-	v             verdicts
 }
-
-func (c *comparing) verdicts() *verdicts { return &c.v }
 
 func (c *comparing) result(r *bench.Result) error {
 	k := key{r.Workload, r.Strategy}
@@ -230,27 +227,21 @@ func (c *comparing) nothingCompared() error {
 // err returns an error if any figure other than time and memory got worse.
 func (c *contrast) err(name string) error {
 	var messages []string
-	n := 0
 	for i := range c.differences {
 		d := &c.differences[i]
-		if d.figure.kind == cost || d.Verdict != worse && d.Verdict != mixed {
-			continue
-		}
-		n++
-		if n <= maxListed {
+		if d.figure.kind != cost && (d.Verdict == worse || d.Verdict == mixed) {
 			messages = append(messages, fmt.Sprintf("%s: %s: %s changed from %s to %s",
 				d.Workload, d.Strategy, d.Figure, d.figure.format(d.Before), d.figure.format(d.Now)))
 		}
 	}
+
+	n := len(messages)
 	if n == 0 {
 		return nil
 	}
-	if n > maxListed {
-		messages = append(messages, fmt.Sprintf("and %d more", n-maxListed))
-	}
 	return cmdutil.Assertion("%s than in %s:\n  %s",
 		words.Count(n, "figure")+map[bool]string{true: " is worse", false: " are worse"}[n == 1],
-		name, strings.Join(messages, "\n  "))
+		name, strings.Join(words.First(messages, maxListed), "\n  "))
 }
 
 // ownFigures replace the plain figures in a comparison of two results whose

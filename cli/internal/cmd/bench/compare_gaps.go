@@ -11,6 +11,7 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/cmdutil"
 	"github.com/assignkit/assignkit/cli/internal/output"
 	"github.com/assignkit/assignkit/internal/host/diagnose"
+	"github.com/assignkit/assignkit/internal/words"
 )
 
 // A gap is something that was not compared, and so may hide a regression.
@@ -119,14 +120,11 @@ func gapError(file string, gaps []gap) error {
 		return nil
 	}
 	var lines []string
-	for _, g := range gaps[:min(len(gaps), maxListed)] {
+	for _, g := range gaps {
 		lines = append(lines, g.String())
 	}
-	if n := len(gaps) - maxListed; n > 0 {
-		lines = append(lines, fmt.Sprintf("and %d more", n))
-	}
 	return cmdutil.Assertion("the comparison with %s is incomplete; if the change is intended, save a new "+
-		"baseline:\n  %s", file, strings.Join(lines, "\n  "))
+		"baseline:\n  %s", file, strings.Join(words.First(lines, maxListed), "\n  "))
 }
 
 // whyAbsent says which part of a run's identity the baseline lacks, and what it

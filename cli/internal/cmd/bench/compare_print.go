@@ -17,7 +17,7 @@ func (c *comparing) print(r *contrast, complete bool) error {
 		return err
 	}
 	for i := range r.differences {
-		if err := writeLine(c.io.Out, &r.differences[i]); err != nil {
+		if err := output.PrintValue(c.io.Out, output.JSON, &r.differences[i]); err != nil {
 			return err
 		}
 	}
@@ -28,18 +28,18 @@ func (c *comparing) print(r *contrast, complete bool) error {
 		source.Say(c.io, c.io.Name+": "+c.unrecordedNote())
 	}
 	if doubts := c.doubts.All(); doubts != nil && c.doubts.Strict() {
-		return writeLine(c.io.Out, map[string][]string{"doubts": doubts})
+		return output.PrintValue(c.io.Out, output.JSON, map[string][]string{"doubts": doubts})
 	}
 	return nil
 }
 
 // report formats the differences as text.
 func (c *comparing) report(result *contrast, complete bool) (dst []byte) {
-	term := c.term()
+	term := c.io.TerminalFor(c.format)
 	dst = c.own.described().Append(dst, term)
 	dst = c.doubts.AppendHeadline(dst, term)
 	say := func(format string, args ...any) {
-		dst = append(term.Wrap(dst, output.Cell{Text: fmt.Sprintf(format, args...)}), '\n')
+		dst = term.Line(dst, output.Plain, fmt.Sprintf(format, args...))
 	}
 
 	counts := map[trend]int{}

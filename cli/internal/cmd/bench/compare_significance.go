@@ -1,9 +1,9 @@
 package bench
 
 import (
-	"cmp"
 	"math"
 	"slices"
+	"sort"
 )
 
 // alpha is the significance level for timing differences, as in benchstat.
@@ -28,31 +28,18 @@ func mannWhitney(a, b []float64) float64 {
 // doubledRanks returns the ranks of all values, and the rank sum of the first
 // sample. Ranks are doubled so that the mean rank of tied values is an integer.
 func doubledRanks(a, b []float64) (ranks []int, sum int) {
-	type value struct {
-		x   float64
-		ofA bool
+	all := slices.Sorted(slices.Values(slices.Concat(a, b)))
+	rank := func(x float64) int {
+		from, _ := slices.BinarySearch(all, x)
+		to := sort.Search(len(all), func(i int) bool { return all[i] > x })
+		return from + 1 + to // twice the mean rank of the values equal to x
 	}
-	values := make([]value, 0, len(a)+len(b))
+
+	for _, x := range all {
+		ranks = append(ranks, rank(x))
+	}
 	for _, x := range a {
-		values = append(values, value{x, true})
-	}
-	for _, x := range b {
-		values = append(values, value{x, false})
-	}
-	slices.SortFunc(values, func(v, w value) int { return cmp.Compare(v.x, w.x) })
-	for from := 0; from < len(values); {
-		to := from + 1
-		for to < len(values) && values[to].x == values[from].x {
-			to++
-		}
-		for _, v := range values[from:to] {
-			rank := from + 1 + to // twice the mean of the tied ranks, which span [from+1, to]
-			ranks = append(ranks, rank)
-			if v.ofA {
-				sum += rank
-			}
-		}
-		from = to
+		sum += rank(x)
 	}
 	return ranks, sum
 }

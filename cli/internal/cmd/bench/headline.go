@@ -307,7 +307,7 @@ func enumerate(items []string) string {
 	case last < 1:
 		return strings.Join(items, "")
 	case last > shown:
-		return fmt.Sprintf("%s and %d more", strings.Join(items[:shown], ", "), len(items)-shown)
+		return words.List(items, shown)
 	}
 	return strings.Join(items[:last], ", ") + " and " + items[last]
 }

@@ -37,10 +37,8 @@ func (s standing) isEvener(than standing) bool {
 func (t *tables) standings() (list []standing) {
 	for _, sum := range t.sums() {
 		var totals []bench.Total
-		for _, r := range t.rows {
-			if r.strategy == sum.strategy {
-				totals = append(totals, r.totals...)
-			}
+		for _, r := range t.rowsOf(sum.strategy) {
+			totals = append(totals, r.totals...)
 		}
 		s := newStanding(sum.strategy, totals)
 		if len(t.suite.Workloads) > 1 {
@@ -93,11 +91,9 @@ func (t *tables) faults(strategy string) []finding {
 	// One figure for all workloads lets them share a finding.
 	var most int
 	var reasons []string
-	for _, r := range t.rows {
-		if r.strategy == strategy {
-			most = max(most, r.sum().unassigned)
-			reasons = append(reasons, r.reasons...)
-		}
+	for _, r := range t.rowsOf(strategy) {
+		most = max(most, r.sum().unassigned)
+		reasons = append(reasons, r.reasons...)
 	}
 	unassigned := "left up to " + words.Count(most, "partition") + " unassigned"
 	unassigned += textIf(reasons != nil, " ("+strings.Join(distinct(reasons), ", ")+")")
@@ -168,10 +164,7 @@ type finding struct {
 // findings merges what find says about each row of a strategy, unless that is
 // "".
 func (t *tables) findings(strategy string, find func(*row) string) (list []finding) {
-	for _, r := range t.rows {
-		if r.strategy != strategy {
-			continue
-		}
+	for _, r := range t.rowsOf(strategy) {
 		text := find(r)
 		switch i := slices.IndexFunc(list, func(f finding) bool { return f.text == text }); {
 		case i >= 0:
@@ -219,4 +212,8 @@ func textIf(applies bool, text string) string {
 		return text
 	}
 	return ""
+}
+
+func (t *tables) rowsOf(strategy string) []*row {
+	return slices.DeleteFunc(slices.Clone(t.rows), func(r *row) bool { return r.strategy != strategy })
 }

@@ -2,7 +2,6 @@ package bench
 
 import (
 	"fmt"
-	"io"
 	"slices"
 
 	"github.com/assignkit/assignkit/bench"
@@ -120,10 +119,7 @@ func (h *htmlReport) write() error {
 		h.data.Tables = []output.Grid{h.ofAll()}
 	}
 	h.deployTable().AddTo(&h.data)
-	if err := output.WriteFile(h.html, func(w io.Writer) error { return page.Write(w, &h.data) }); err != nil {
-		return fmt.Errorf("--html: %w", err)
-	}
-	return nil
+	return page.WriteFile(h.html, &h.data)
 }
 
 // facts describes the number of workloads and the seeds.

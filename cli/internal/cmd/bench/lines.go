@@ -3,7 +3,6 @@ package bench
 import (
 	"encoding/csv"
 	"fmt"
-	"io"
 	"reflect"
 	"slices"
 	"strconv"
@@ -12,80 +11,55 @@ import (
 	"github.com/assignkit/assignkit/bench"
 	"github.com/assignkit/assignkit/cli/internal/output"
 	"github.com/assignkit/assignkit/cli/internal/report/description"
+	"github.com/assignkit/assignkit/cli/internal/report/verdict"
 	"github.com/assignkit/assignkit/cli/internal/source"
+	"github.com/assignkit/assignkit/internal/partitionlist"
 	"github.com/assignkit/assignkit/strategy"
 )
 
 // writer chooses how results are printed.
 func (o *options) writer(s *bench.Suite, before *baseline) writer {
-	v := verdicts{keep: o.junit != ""}
 	switch {
 	case before != nil:
-		return &comparing{options: o, suite: s, before: before, after: newBaseline(), v: v}
+		return &comparing{options: o, suite: s, before: before, after: newBaseline()}
 	case o.format == output.JSON:
-		return &jsonLines{options: o, out: o.io.Out, steps: o.steps, v: v}
+		return &jsonLines{options: o}
 	case o.format == csvFormat:
-		return &csvLines{out: csv.NewWriter(o.io.Out), steps: o.steps, time: o.time, own: o.own, v: v}
+		return &csvLines{out: csv.NewWriter(o.io.Out), steps: o.steps, time: o.time, own: o.own}
 	}
-	return &tables{options: o, suite: s, v: v}
+	return &tables{options: o, suite: s}
 }
 
 // jsonLines prints each result as a JSON line as soon as it arrives.
 type jsonLines struct {
 	options *options
-	out     io.Writer
-	steps   bool
-	v       verdicts
 }
 
 // line is a result in its JSON form.
 type line struct {
 	bench.Result
-	Failed *[]failure `json:"failed,omitempty"` // nil if there are no assertions
-	Doubts []string   `json:"doubts,omitempty"`
+	Failed *[]verdict.Document `json:"failed,omitempty"` // nil if there are no assertions
+	Doubts []string            `json:"doubts,omitempty"`
 
 	record
 	Description *description.Group  `json:"description,omitempty"`
 	Own         *source.OwnStrategy `json:"own_strategy,omitempty"`
 }
 
-type failure struct {
-	Step    int    `json:"step"`
-	Event   string `json:"event"`
-	Assert  string `json:"assert"`
-	Problem string `json:"problem"`
-}
-
 func (l *jsonLines) result(r *bench.Result) error {
 	doc := line{Result: *r, Doubts: r.Doubts, record: l.options.recordOf(r.Strategy)}
 	doc.Own = l.options.own.modelOf(r.Strategy)
 	doc.Description = l.options.own.described()
-	if !l.steps {
+	if !l.options.steps {
 		doc.Steps = nil
 	}
 	if r.Asserted != nil {
-		list := make([]failure, len(r.Failed))
-		for i := range r.Failed {
-			f := &r.Failed[i]
-			list[i] = failure{f.Step, f.Event, f.Source, f.Problem}
-		}
-		doc.Failed = &list
+		doc.Failed = new(verdict.Documents(r.Failed))
 	}
-	return writeLine(l.out, &doc)
+	return output.PrintValue(l.options.io.Out, output.JSON, &doc)
 }
 
-// writeLine writes a JSON object and ends the line, in one call.
-func writeLine(out io.Writer, doc any) error {
-	text, err := output.EncodeJSON(doc)
-	if err != nil {
-		return err
-	}
-	_, err = out.Write(text)
-	return err
-}
-
-func (l *jsonLines) end() error          { return nil }
-func (l *jsonLines) verdicts() *verdicts { return &l.v }
+func (l *jsonLines) end() error { return nil }
 
 // csvLines prints a row for each result, or for each of its steps.
 type csvLines struct {
@@ -93,7 +67,6 @@ type csvLines struct {
 	steps, time bool
 	titled      bool
 	own         *ownGroup // nil unless the group is the user's
-	v           verdicts
 }
 
 func (l *csvLines) result(r *bench.Result) error {
@@ -169,14 +142,11 @@ func (g *ownGroup) csvColumns(spec string) (names, values []string) {
 	if g == nil {
 		return nil, nil
 	}
-	group, partitions := &g.Scenario.Group, 0
-	for i := range group.Topics {
-		partitions += int(group.Topics[i].Partitions)
-	}
+	group := &g.Scenario.Group
 
 	names = []string{"group", "group_members", "group_partitions", "own_strategy"}
 	return names, []string{
-		csvText(group.Name), strconv.Itoa(len(group.Members)), strconv.Itoa(partitions),
+		csvText(group.Name), strconv.Itoa(len(group.Members)), strconv.Itoa(partitionlist.Total(group.Topics)),
 		strconv.FormatBool(g.modelOf(spec) != nil),
 	}
 }
@@ -193,8 +163,7 @@ func csvText(text string) string {
 	return output.Clean(text)
 }
 
-func (l *csvLines) end() error          { return nil }
-func (l *csvLines) verdicts() *verdicts { return &l.v }
+func (l *csvLines) end() error { return nil }
 
 // The CSV columns of a run and of a step. Scripts may select them by position,
 // so a new column goes at the end.

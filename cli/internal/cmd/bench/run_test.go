@@ -43,7 +43,7 @@ func TestInterrupted(t *testing.T) {
 		interrupter = interrupting{&calls, end}
 		calls.Store(120)
 		streams, out, errs := iostreams.Test("")
-		cmd := NewCommand(streams, nil)
+		cmd := NewCommand(streams)
 		cmd.SilenceErrors, cmd.SilenceUsage = true, true
 		cmd.SetArgs([]string{"--workload", "flapper", "--strategy", "interrupting", "--seeds", "50", "-o", format})
 		err := cmd.ExecuteContext(ctx)

@@ -21,7 +21,6 @@ type tables struct {
 	*options
 	suite *bench.Suite
 	rows  []*row
-	v     verdicts
 
 	partial bool // the suite has only some of the workloads that ran
 }
@@ -55,8 +54,6 @@ func (t *tables) add(r *bench.Result) {
 	}
 }
 
-func (t *tables) verdicts() *verdicts { return &t.v }
-
 // end prints the group's description, the opening sentences, the tables, the
 // notes and the advice.
 func (t *tables) end() error {
@@ -64,10 +61,10 @@ func (t *tables) end() error {
 		return nil
 	}
 
-	term := t.term()
+	term := t.io.TerminalFor(t.format)
 	text := t.own.described().Append(nil, term)
 	text = t.doubts.AppendHeadline(text, term)
-	text = append(term.Wrap(text, output.Cell{Text: t.opening()}), '\n')
+	text = term.Line(text, output.Plain, t.opening())
 
 	// Times are comparable only within a workload.
 	if t.format == output.Wide || t.time {
@@ -77,7 +74,7 @@ func (t *tables) end() error {
 	}
 
 	for _, note := range t.remarks {
-		text = append(term.Wrap(append(text, '\n'), output.Cell{Text: note}), '\n')
+		text = term.Line(append(text, '\n'), output.Plain, note)
 	}
 	if advice := t.advice(); advice != nil {
 		text = report.AppendAdvice(append(text, '\n'), advice, term)
@@ -94,7 +91,7 @@ func (t *tables) appendDetails(text []byte, term output.Terminal) []byte {
 		totals := t.summary()
 		grids = append(grids, totals)
 		text = append(totals.Append(append(text, '\n'), term), '\n')
-		text = append(term.Wrap(text, output.Cell{Text: summaryNote}), '\n')
+		text = term.Line(text, output.Plain, summaryNote)
 	}
 	for _, workloads := range t.groups() {
 		grid := t.groupGrid(workloads, term)
@@ -104,7 +101,7 @@ func (t *tables) appendDetails(text []byte, term output.Terminal) []byte {
 
 	text = legend().Append(text, term, grids...)
 	for _, note := range t.notes() {
-		text = append(term.Wrap(text, output.Cell{Text: note, Style: output.Faint}), '\n')
+		text = term.Line(text, output.Faint, note)
 	}
 	if t.format == output.Wide {
 		text = t.deployTable().Append(text, term)

@@ -21,6 +21,7 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/source/replay"
 	"github.com/assignkit/assignkit/internal/format/plaintext"
 	"github.com/assignkit/assignkit/internal/format/trace"
+	"github.com/assignkit/assignkit/internal/partitionlist"
 	"github.com/assignkit/assignkit/internal/suggest"
 	"github.com/assignkit/assignkit/internal/words"
 	"github.com/assignkit/assignkit/simulation"
@@ -128,10 +129,7 @@ func isPattern(name string) bool { return strings.ContainsAny(name, `*?[\`) }
 func slashless(s string) string { return strings.ReplaceAll(s, "/", "\x00") }
 
 // isFile distinguishes a file from a workload name by its extension.
-func isFile(name string) bool {
-	extensions := []string{".yaml", ".yml", ".json", ".jsonl", ".gz", ".txt"}
-	return slices.Contains(extensions, strings.ToLower(filepath.Ext(name)))
-}
+func isFile(name string) bool { return source.HasInputExtension(name) }
 
 func unknown(known []bench.Workload, name string) error {
 	var names []string
@@ -207,10 +205,7 @@ func (o *options) open(file string) (bench.Workload, error) {
 
 // describe returns the summary of a scenario.
 func describe(s *simulation.Scenario) string {
-	partitions := 0
-	for i := range s.Group.Topics {
-		partitions += int(s.Group.Topics[i].Partitions)
-	}
+	partitions := partitionlist.Total(s.Group.Topics)
 
 	members := words.Count(len(s.Group.Members), "member")
 	if hosts := slices.Compact(slices.Sorted(maps.Values(s.Hosts))); len(hosts) > 0 {
@@ -236,7 +231,7 @@ const maxInput = 64 << 20
 func (o *options) printList(list []bench.Workload) error {
 	if o.format == output.JSON {
 		for _, w := range list {
-			err := writeLine(o.io.Out, struct {
+			err := output.PrintValue(o.io.Out, output.JSON, struct {
 				Name    string `json:"name"`
 				Summary string `json:"summary"`
 				Source  string `json:"source,omitempty"`
@@ -255,26 +250,23 @@ func (o *options) printList(list []bench.Workload) error {
 	// needs no summary column.
 	profiles := output.Grid{Columns: []output.Column{{Title: "WORKLOAD"}, {Title: "SUMMARY", Fold: true}}}
 	grid := output.Grid{Columns: []output.Column{{Title: "WORKLOAD"}}}
-	profileRows, gridRows := 0, 0
 	for _, w := range list {
 		if group(w.Name) == "grid" {
 			grid.Row(output.Cell{Text: w.Name})
-			gridRows++
 			continue
 		}
 		profiles.Row(output.Cell{Text: output.Clean(w.Name)}, output.Cell{Text: w.Summary})
-		profileRows++
 	}
 
 	var text []byte
-	if profileRows > 0 {
-		text = profiles.Append(text, o.term())
+	if len(profiles.Rows) > 0 {
+		text = profiles.Append(text, o.io.TerminalFor(o.format))
 	}
-	if profileRows > 0 && gridRows > 0 {
+	if len(profiles.Rows) > 0 && len(grid.Rows) > 0 {
 		text = append(text, '\n')
 	}
-	if gridRows > 0 {
-		text = grid.Append(text, o.term())
+	if len(grid.Rows) > 0 {
+		text = grid.Append(text, o.io.TerminalFor(o.format))
 	}
 	_, err := o.io.Out.Write(text)
 	return err
@@ -289,16 +281,8 @@ func (o *options) printWide(list []bench.Workload) error {
 		}
 		g.Row(row...)
 	}
-	_, err := o.io.Out.Write(g.Append(nil, o.term()))
+	_, err := o.io.Out.Write(g.Append(nil, o.io.TerminalFor(o.format)))
 	return err
-}
-
-// term returns the terminal settings for tables.
-func (o *options) term() output.Terminal {
-	if o.format == output.Wide {
-		return output.Terminal{Color: o.io.Color}
-	}
-	return output.Terminal{Width: o.io.Width, Color: o.io.Color}
 }
 
 // traits holds the flags that adapt generated workloads to a policy.

@@ -80,9 +80,3 @@ func partition(text string) (int64, error) {
 	}
 	return int64(n), nil
 }
-
-// String implements pflag.Value.
-func (c *choices) String() string { return "" }
-
-// Type implements pflag.Value.
-func (c *choices) Type() string { return "text" }

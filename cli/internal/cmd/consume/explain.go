@@ -46,12 +46,6 @@ func (q *questions) Set(text string) error {
 	return nil
 }
 
-// String implements pflag.Value.
-func (q *questions) String() string { return "" }
-
-// Type implements pflag.Value.
-func (q *questions) Type() string { return "text" }
-
 func (q *questions) none() bool { return !q.moved && len(q.of) == 0 }
 
 // explains starts a goroutine that explains rebalances, because explaining can

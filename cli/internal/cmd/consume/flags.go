@@ -104,8 +104,8 @@ func (o *options) addGroupFlags(f *pflag.FlagSet) {
 // addRecordFlags adds the flags that select the records, and how they are
 // printed and committed.
 func (o *options) addRecordFlags(f *pflag.FlagSet) {
-	f.VarP(&o.chosen, "partition", "p", "read `TOPIC:PARTITIONS` without a group, such as orders:3 or orders:0-3,7; "+
-		"TOPIC alone reads all partitions; may be repeated")
+	f.FuncP("partition", "p", "read `TOPIC:PARTITIONS` without a group, such as orders:3 or orders:0-3,7; "+
+		"TOPIC alone reads all partitions; may be repeated", o.chosen.Set)
 	f.StringVar(&o.from, "from", "earliest", "where to `START` if no offset is committed: earliest, latest, an "+
 		"offset, a timestamp such as 2026-01-31T12:00:00Z, or an age such as 10m")
 	f.StringVar(&o.to, "to", "", "with --partition: stop before `END`, which is an offset, a timestamp, an age or "+
@@ -158,8 +158,8 @@ func (o *options) addMemberFlags(f *pflag.FlagSet) {
 // addDiagnosticFlags adds the flags that record and explain rebalances.
 func (o *options) addDiagnosticFlags(f *pflag.FlagSet) {
 	f.StringVar(&o.trace, "trace", "", "append a line of JSON for each rebalance to `FILE`")
-	f.Var(&o.explain, "explain", "explain why `TOPIC:PARTITION` went to its owner; the value moved explains up to ten "+
-		"moved partitions; may be repeated")
+	f.Func("explain", "explain why `TOPIC:PARTITION` went to its owner; the value moved explains up to ten "+
+		"moved partitions; may be repeated", o.explain.Set)
 }
 
 func (o *options) check() error {

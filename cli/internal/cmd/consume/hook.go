@@ -9,6 +9,7 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -82,11 +83,7 @@ func (h *hook) run(
 	}
 
 	// The hook inherits the environment, except for the SASL settings.
-	for _, v := range os.Environ() {
-		if !strings.HasPrefix(v, secret) {
-			cmd.Env = append(cmd.Env, v)
-		}
-	}
+	cmd.Env = slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, secret) })
 
 	if err := cmd.Run(); err != nil {
 		// The reason for a cancellation says more than "signal: killed".

@@ -1,9 +1,7 @@
 package consume
 
 import (
-	"bytes"
 	"encoding/base64"
-	"encoding/json"
 	"fmt"
 	"strings"
 	"sync"
@@ -59,21 +57,16 @@ type printer struct {
 func (p *printer) write(text []byte) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if _, err := p.out.Write(text); err != nil {
-		return err
-	}
-	return p.out.Flush()
+	return p.out.Send(text)
 }
 
 func (p *printer) print(l *line) error {
 	l.Time = p.now().Format(time.RFC3339Nano)
-	var b bytes.Buffer
-	e := json.NewEncoder(&b)
-	e.SetEscapeHTML(false)
-	if err := e.Encode(l); err != nil {
+	text, err := output.EncodeJSON(l)
+	if err != nil {
 		return err
 	}
-	return p.write(b.Bytes())
+	return p.write(text)
 }
 
 // event prints the name of a rebalance callback and the affected partitions.
@@ -131,8 +124,7 @@ func bytesText(b []byte) (text *string, inBase64 string) {
 	case b == nil:
 		return nil, ""
 	case utf8.Valid(b):
-		s := string(b)
-		return &s, ""
+		return new(string(b)), ""
 	}
 	return nil, base64.StdEncoding.EncodeToString(b)
 }

@@ -5,7 +5,6 @@
 package coordinator
 
 import (
-	"context"
 	"fmt"
 	"os"
 	"slices"
@@ -60,17 +59,10 @@ unknown.
 The exit code is 3 if the cluster reports a coordinator that is not the leader
 of the group's partition.`
 
-// NewCommand returns the command. If runF is not nil, the command calls it
-// instead of [run].
-func NewCommand(io *iostreams.Streams, runF func(context.Context, *options) error) *cobra.Command {
-	return newCommand(&options{io: io}, runF)
-}
+// NewCommand returns the command.
+func NewCommand(io *iostreams.Streams) *cobra.Command { return newCommand(&options{io: io}) }
 
-func newCommand(opts *options, runF func(context.Context, *options) error) *cobra.Command {
-	if runF == nil {
-		runF = run
-	}
-
+func newCommand(opts *options) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "coordinator GROUP...",
 		Short: "Show which broker coordinates a group, why, and what it stores",
@@ -88,15 +80,15 @@ func newCommand(opts *options, runF func(context.Context, *options) error) *cobr
 			if err := opts.check(); err != nil {
 				return err
 			}
-			return runF(cmd.Context(), opts)
+			return run(cmd.Context(), opts)
 		},
 	}
 
 	flags := cmd.Flags()
 	flags.SortFlags = false
 	flags.StringArrayVarP(&opts.groups, "group", "g", nil, "the `NAME` of a group; may be repeated")
-	flags.Var(&opts.partitions, "partitions", "assume that __consumer_offsets has this many partitions; takes "+
-		"comma-separated `NUMBERS` (default: the cluster's, or 50 offline)")
+	flags.Func("partitions", "assume that __consumer_offsets has this many partitions; takes "+
+		"comma-separated `NUMBERS` (default: the cluster's, or 50 offline)", opts.partitions.Set)
 	flags.BoolVar(&opts.records, "records", false, "show the groups' records in __consumer_offsets")
 	output.AddFlag(cmd, &opts.format, output.Table, output.Wide, output.JSON, output.YAML)
 	connect.AddFlags(cmd, &opts.connect)
@@ -147,9 +139,3 @@ func (c *counts) Set(text string) error {
 	}
 	return nil
 }
-
-// String implements pflag.Value.
-func (c *counts) String() string { return "" }
-
-// Type implements pflag.Value.
-func (c *counts) Type() string { return "numbers" }

@@ -33,7 +33,7 @@ func TestMain(m *testing.M) { embeddedtest.Main(m) }
 func execute(args ...string) (string, error) {
 	streams, out, _ := iostreams.Test("")
 	o := &options{io: streams}
-	cmd := newCommand(o, nil)
+	cmd := newCommand(o)
 	if slices.ContainsFunc(args, embeddedtest.InMemory) {
 		o.connect.UseNetwork(embeddedtest.Dialer{})
 	}

@@ -4,8 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
-	"strings"
 
 	"github.com/assignkit/assignkit/cli/internal/cluster/connect"
 	"github.com/assignkit/assignkit/cli/internal/cluster/live"
@@ -41,16 +41,7 @@ func run(ctx context.Context, o *options) error {
 		}
 		return o.print(a)
 	}
-	client, err := o.connect.Dial(ctx, o.io.Err)
-	if err != nil {
-		return err
-	}
-	defer func() { _ = client.Close() }() // no request is pending
-	defer context.AfterFunc(ctx, client.Cut)()
-	err = o.ask(ctx, client, a)
-	if ctx.Err() != nil {
-		return ctx.Err()
-	}
+	err := o.connect.Use(ctx, o.io.Err, func(client *connect.Client) error { return o.ask(ctx, client, a) })
 	if err != nil {
 		return err
 	}
@@ -127,16 +118,11 @@ func (a *findings) missing(names []string) {
 // partition is read once.
 func (a *findings) read(ctx context.Context, client *connect.Client) error {
 	byPartition := map[int32][]string{}
-	var order []int32
 	for i, name := range a.groups {
 		p := a.partition(i, 0)
-		if byPartition[p] == nil {
-			order = append(order, p)
-		}
 		byPartition[p] = append(byPartition[p], name)
 	}
-	slices.Sort(order)
-	for _, p := range order {
+	for _, p := range slices.Sorted(maps.Keys(byPartition)) {
 		c := &contents{digest: stored.NewDigest(byPartition[p], p, a.counts[0])}
 		var err error
 		c.Log, err = stored.Read(ctx, client, p, c.digest.Add)
@@ -153,7 +139,7 @@ func (a *findings) read(ctx context.Context, client *connect.Client) error {
 // __consumer_offsets.
 func (a *findings) remarkContents(c *contents) {
 	d := c.digest
-	for _, what := range sortedKeys(d.Unknown) {
+	for _, what := range slices.Sorted(maps.Keys(d.Unknown)) {
 		a.remark("partition %d: skipped %s: %s; written by a newer Kafka version", c.Partition,
 			words.Count(d.Unknown[what], "record"), what)
 	}
@@ -176,19 +162,11 @@ const maxNamed = 5
 
 // quoted formats the first few group names.
 func quoted(names []string) string {
-	rest := len(names) - maxNamed
-	if rest > 0 {
-		names = names[:maxNamed]
-	}
 	list := make([]string, len(names))
 	for i, name := range names {
 		list[i] = fmt.Sprintf("%q", name)
 	}
-	text := strings.Join(list, ", ")
-	if rest > 0 {
-		text += fmt.Sprintf(" and %d more", rest)
-	}
-	return text
+	return words.List(list, maxNamed)
 }
 
 func (a *findings) remark(format string, args ...any) {

@@ -22,17 +22,17 @@ func (r *report) stored(dst []byte, name string, c *contents) []byte {
 	g := c.digest.Group(name)
 	log := fmt.Sprintf("%s of %s-%d, from offset %d to %d", words.Count(c.Records, "record"), grouplog.Topic, c.Partition, c.Start, c.End)
 	if g.Empty() {
-		return r.say(dst, output.Bold, fmt.Sprintf("%s has none of the %s: the group never existed, or it was "+
+		return r.term.Line(dst, output.Bold, fmt.Sprintf("%s has none of the %s: the group never existed, or it was "+
 			"deleted and compacted away", output.Clean(name), log))
 	}
-	dst = r.say(dst, output.Bold, fmt.Sprintf("%s has %d of the %s: %s", output.Clean(name), total(g.Records), log, kinds(g.Records)))
+	dst = r.term.Line(dst, output.Bold, fmt.Sprintf("%s has %d of the %s: %s", output.Clean(name), total(g.Records), log, kinds(g.Records)))
 	switch h := g.State; {
 	// Converting a group to KIP-848 deletes its classic metadata record.
 	case g.Records[grouplog.ConsumerGroup] > 0 && (h == nil || h.Record.Deleted):
-		dst = r.say(dst, output.Plain, "The group uses the consumer protocol; the history command shows its members "+
+		dst = r.term.Line(dst, output.Plain, "The group uses the consumer protocol; the history command shows its members "+
 			"and their target assignments.")
 	case h != nil:
-		dst = r.say(dst, output.Plain, state(h))
+		dst = r.term.Line(dst, output.Plain, state(h))
 		if h.Record.State != nil && len(h.Record.State.Members) > 0 {
 			dst = r.members(h.Record.State).Append(append(dst, '\n'), r.term)
 		}
@@ -96,14 +96,11 @@ func (r *report) members(s *grouplog.GroupValue) *output.Grid {
 	for i := range list {
 		m := &list[i]
 		given, err := assigned(s, m)
-		cell := dash(output.Partitions("", given))
-		if len(given) == 0 {
-			cell = dash("")
-		}
+		cell := output.Optional(output.Partitions("", given))
 		if err != nil {
 			cell = output.Cell{Text: output.Clean(err.Error()), Style: output.Bad}
 		}
-		g.Row(output.Cell{Text: names.Show(m.ID)}, dash(m.Host), output.Cell{Text: m.SessionTimeout.String()}, cell)
+		g.Row(output.Cell{Text: names.Show(m.ID)}, output.Optional(m.Host), output.Cell{Text: m.SessionTimeout.String()}, cell)
 	}
 	return g
 }
@@ -132,7 +129,7 @@ func (r *report) offsets(group *stored.Group) *output.Grid {
 	g.Legend = storedLegend
 	for _, h := range group.Offsets() {
 		row := []output.Cell{{Text: output.Clean(h.Record.At.Topic)}, {Text: strconv.Itoa(int(h.Record.At.Partition))},
-			{Text: "deleted", Style: output.Faint}, dash(""), {Text: stamp(h.Time)}, {Text: strconv.FormatInt(h.Offset, 10)}, {Text: strconv.Itoa(h.Writes)}, {}}
+			{Text: "deleted", Style: output.Faint}, output.Unknown(), {Text: stamp(h.Time)}, {Text: strconv.FormatInt(h.Offset, 10)}, {Text: strconv.Itoa(h.Writes)}, {}}
 		if c := h.Record.Commit; c != nil {
 			row[2] = output.Cell{Text: strconv.FormatInt(c.Offset, 10)}
 			if c.LeaderEpoch >= 0 {

@@ -3,7 +3,6 @@ package coordinator
 import (
 	"fmt"
 	"maps"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -13,17 +12,10 @@ import (
 )
 
 func (o *options) print(a *findings) error {
-	if o.format == output.JSON || o.format == output.YAML {
-		doc, err := output.EncodeJSON(document(a))
-		if err != nil {
-			return err
-		}
-		return output.Print(o.io.Out, o.format, doc)
+	if o.format.Structured() {
+		return output.PrintValue(o.io.Out, o.format, document(a))
 	}
-	r := &report{findings: a, term: output.Terminal{Color: o.io.Color}, wide: o.format == output.Wide}
-	if !r.wide {
-		r.term.Width = o.io.Width
-	}
+	r := &report{findings: a, term: o.io.TerminalFor(o.format), wide: o.format == output.Wide}
 	_, err := o.io.Out.Write(r.append(nil))
 	return err
 }
@@ -44,7 +36,7 @@ func (r *report) append(dst []byte) []byte {
 		dst = append(dst, '\n')
 	}
 	for _, text := range r.remarks {
-		dst = r.say(dst, output.Changed, "remark: "+output.Clean(text))
+		dst = r.term.Line(dst, output.Changed, "remark: "+output.Clean(text))
 	}
 	for i := range r.groups {
 		if c := r.contents(i); c != nil {
@@ -52,10 +44,6 @@ func (r *report) append(dst []byte) []byte {
 		}
 	}
 	return dst
-}
-
-func (r *report) say(dst []byte, style output.Style, text string) []byte {
-	return append(r.term.Wrap(dst, output.Cell{Text: text, Style: style}), '\n')
 }
 
 // table returns a table with a row for each group.
@@ -102,13 +90,13 @@ func (r *report) place(i, count int) output.Cell {
 // coordinator.
 func (r *report) brokers(i int) []output.Cell {
 	g := &r.cluster.Groups[i]
-	row := []output.Cell{dash(""), dash(""), dash(""), dash(""), dash("")}
+	row := []output.Cell{output.Unknown(), output.Unknown(), output.Unknown(), output.Unknown(), output.Unknown()}
 	if at := r.cluster.Of(g.Group); at != nil {
 		row[0] = output.Cell{Text: "none", Style: output.Bad}
 		if at.Leader != nil {
 			row[0] = output.Cell{Text: strconv.Itoa(int(at.Leader.ID))}
 		}
-		row[1], row[2] = dash(ids(at.Replicas)), dash(ids(at.InSync))
+		row[1], row[2] = output.Optional(ids(at.Replicas)), output.Optional(ids(at.InSync))
 		if len(at.InSync) < len(at.Replicas) {
 			row[2].Style = output.Changed
 		}
@@ -130,7 +118,7 @@ func (r *report) change(dst []byte, count int) []byte {
 	movers := r.movers(count)
 	with := fmt.Sprintf("With %d partitions instead of %d, ", r.counts[count], r.counts[0])
 	if len(movers) == 0 {
-		return r.say(dst, output.Plain, with+"all of these groups map to the same partitions as now.")
+		return r.term.Line(dst, output.Plain, with+"all of these groups map to the same partitions as now.")
 	}
 	text := "the group would map to another partition."
 	if len(r.groups) > 1 {
@@ -139,7 +127,7 @@ func (r *report) change(dst []byte, count int) []byte {
 	}
 	text += " Committed offsets stay in the old partition, where the coordinator would not find them. Consumers " +
 		"would restart according to auto.offset.reset."
-	return r.say(dst, output.Plain, with+text)
+	return r.term.Line(dst, output.Plain, with+text)
 }
 
 func named(names []string) string {
@@ -160,15 +148,6 @@ func ids(list []int32) string {
 	}
 	return strings.Join(words, ",")
 }
-
-func dash(text string) output.Cell {
-	if text == "" {
-		return output.Unknown()
-	}
-	return output.Cell{Text: output.Clean(text)}
-}
-
-func sortedKeys(m map[string]int) []string { return slices.Sorted(maps.Keys(m)) }
 
 // legend explains the columns of the table of groups.
 var legend = output.Legend{

@@ -19,6 +19,7 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/specs"
 	"github.com/assignkit/assignkit/internal/host/diagnose"
 	"github.com/assignkit/assignkit/internal/kafka/embedded"
+	"github.com/assignkit/assignkit/internal/partitionlist"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -180,10 +181,7 @@ func (o *options) setStrategies(text string) error {
 // check validates the flags of --scene changes. It also sets the default
 // duration and each strategy's protocol name.
 func (o *options) check(hasDuration bool) error {
-	partitions := 0
-	for i := range o.topics {
-		partitions += int(o.topics[i].Partitions)
-	}
+	partitions := partitionlist.Total(o.topics)
 	switch {
 	case o.empty:
 		return cmdutil.Usage("--html is empty")

@@ -9,6 +9,7 @@ import (
 	"github.com/IBM/sarama"
 
 	"github.com/assignkit/assignkit/internal/kafka/embedded"
+	"github.com/assignkit/assignkit/internal/partitionlist"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -65,11 +66,7 @@ func startFeed(c *embedded.Cluster, fail func(error), run func(context.Context, 
 }
 
 func (f *feed) run(ctx context.Context, c *embedded.Cluster, topics []strategy.Topic) {
-	partitions := 0
-	for i := range topics {
-		partitions += int(topics[i].Partitions)
-	}
-	tick := time.NewTicker(interval(partitions))
+	tick := time.NewTicker(interval(partitionlist.Total(topics)))
 	defer tick.Stop()
 	sweep := time.NewTicker(retentionInterval)
 	defer sweep.Stop()

@@ -49,10 +49,7 @@ func (v *view) open() (n int) {
 // omitted rows.
 func (v *view) grid(columns, rows int) []row {
 	out := []row{v.titles(columns)}
-	list := len(v.members)
-	if v.open() > 0 {
-		list++
-	}
+	list := v.height() - 1
 	room := max(1, rows-1)
 	for i := range list {
 		if i == room-1 && list > room {

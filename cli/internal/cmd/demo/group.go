@@ -227,26 +227,19 @@ func (g *group) matchesDecision() bool {
 func (g *group) ownedByMember() map[string][]strategy.TopicPartitions {
 	g.mu.Lock()
 	defer g.mu.Unlock()
+	owned := map[string][]strategy.TopicPartition{}
+	for _, t := range g.topics {
+		for p := range t.Partitions {
+			if o := g.owners[g.base[t.Name]+int(p)]; o != nil && !o.departing() {
+				owned[o.name] = append(owned[o.name], strategy.TopicPartition{Topic: t.Name, Partition: p})
+			}
+		}
+	}
+
 	out := map[string][]strategy.TopicPartitions{}
 	for _, m := range g.members {
 		if !m.departing() {
-			out[m.name] = nil
-		}
-	}
-	for i := range g.topics {
-		t := &g.topics[i]
-		for p := range t.Partitions {
-			o := g.owners[g.base[t.Name]+int(p)]
-			if o == nil || o.departing() {
-				continue
-			}
-			list := out[o.name]
-			if n := len(list); n == 0 || list[n-1].Topic != t.Name {
-				list = append(list, strategy.TopicPartitions{Topic: t.Name})
-			}
-			last := &list[len(list)-1]
-			last.Partitions = append(last.Partitions, p)
-			out[o.name] = list
+			out[m.name] = strategy.ByTopic(owned[m.name])
 		}
 	}
 	return out
@@ -306,7 +299,7 @@ func (o *outcome) moved() int { return o.step.Metrics.Voluntary + o.step.Metrics
 type totals struct {
 	changes, voluntary, excess, forced, rounds int
 	bound                                      bool // the number of avoidable moves is unknown for some change
-	skew, worstSkew, regret                    float64
+	skew, worstSkew                            float64
 	// gap is the longest processing pause after a join or leave, and killed is
 	// the longest pause after a member was killed.
 	gap, killed time.Duration
@@ -319,7 +312,6 @@ func (t *totals) moved() int { return t.voluntary + t.forced }
 func (t *totals) add(o *outcome, kind string) {
 	m := &o.step.Metrics
 	t.skew = m.Skew
-	t.regret = m.Regret
 	t.worstSkew = max(t.worstSkew, m.Skew)
 	t.bound = t.bound || verdict.Of(m).Bound
 	t.unassigned = max(t.unassigned, m.Unassigned)

@@ -317,7 +317,7 @@ func (r *loadReport) introduce() error {
 		"UTILISATION is the share of its time that each member needs for its records. "+
 		"MOVES counts the partitions that have changed owner.",
 		len(rates), loadPartitions, recordCost)
-	dst := append(r.term().Wrap(nil, output.Cell{Text: text}), "\n\n      "...)
+	dst := append(r.io.Terminal().Wrap(nil, output.Cell{Text: text}), "\n\n      "...)
 	for _, g := range r.groups {
 		dst = fmt.Appendf(dst, "%32s", g.spec)
 	}
@@ -325,7 +325,7 @@ func (r *loadReport) introduce() error {
 	for range r.groups {
 		dst = fmt.Appendf(dst, "%10s%15s%7s", "LATENCY", "UTILISATION", "MOVES")
 	}
-	return r.write(append(dst, '\n'))
+	return r.io.Out.Send(append(dst, '\n'))
 }
 
 // sample prints what has happened since the last sample.
@@ -349,7 +349,7 @@ func (r *loadReport) sample() error {
 	if r.format == output.JSON {
 		return nil
 	}
-	return r.write(append(line, '\n'))
+	return r.io.Out.Send(append(line, '\n'))
 }
 
 func (r *loadReport) summarise() error {
@@ -357,7 +357,6 @@ func (r *loadReport) summarise() error {
 		{Title: "STRATEGY"}, {Title: "WORST LATENCY", Right: true}, {Title: "AT THE END", Right: true},
 		{Title: "MOVES", Right: true}, {Title: "RECORDS", Right: true},
 	}}
-	seconds := func(d time.Duration) output.Cell { return output.Cell{Text: fmt.Sprintf("%.2fs", d.Seconds())} }
 	for _, g := range r.groups {
 		if r.format == output.JSON {
 			if err := r.printJSON("load_end", g, nil); err != nil {
@@ -366,13 +365,13 @@ func (r *loadReport) summarise() error {
 			continue
 		}
 		t := g.totals()
-		grid.Row(output.Cell{Text: g.spec}, seconds(t.worst), seconds(t.last),
+		grid.Row(output.Cell{Text: g.spec}, secondsCell(t.worst), secondsCell(t.last),
 			output.Cell{Text: strconv.Itoa(t.moves)}, output.Cell{Text: strconv.Itoa(t.records)})
 	}
 	if r.format == output.JSON {
 		return nil
 	}
-	return r.write(grid.Append([]byte{'\n'}, r.term()))
+	return r.io.Out.Send(grid.Append([]byte{'\n'}, r.io.Terminal()))
 }
 
 func (r *loadReport) printJSON(event string, g *loadGroup, utilisation []float64) error {
@@ -385,9 +384,5 @@ func (r *loadReport) printJSON(event string, g *loadGroup, utilisation []float64
 	if err != nil {
 		return err
 	}
-	return r.write(line)
-}
-
-func (r *loadReport) term() output.Terminal {
-	return output.Terminal{Width: r.io.Width, Color: r.io.Color}
+	return r.io.Out.Send(line)
 }

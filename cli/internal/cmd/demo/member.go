@@ -29,7 +29,6 @@ const (
 type member struct {
 	name     string
 	group    *group
-	assignor strategy.Assignor
 	consumer *consumer.Consumer
 	link     link
 	cancel   context.CancelFunc
@@ -51,7 +50,7 @@ func (g *group) start(cluster *embedded.Cluster, name string, fail func(error)) 
 		return err
 	}
 	joiner := &member{
-		name: name, group: g, assignor: assignor,
+		name: name, group: g,
 		generation: strategy.NoGeneration, balancing: true, ended: make(chan struct{}),
 	}
 
@@ -162,9 +161,7 @@ func (m *member) observe(e consumer.Event) {
 		m.id = e.MemberID
 		m.generation = e.Generation
 		m.balancing = false
-		if e.Generation > g.generation {
-			g.generation = e.Generation
-		}
+		g.generation = max(g.generation, e.Generation)
 		if e.Decision != nil && e.Generation >= g.decided {
 			g.decided, g.decision = e.Generation, e.Decision
 		}

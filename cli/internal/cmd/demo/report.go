@@ -2,7 +2,6 @@ package demo
 
 import (
 	"fmt"
-	"io"
 	"maps"
 	"slices"
 	"strconv"
@@ -71,20 +70,13 @@ func (r *report) print(s *show, text string, doc *record) error {
 		if err != nil {
 			return err
 		}
-		return r.write(line)
+		return r.io.Out.Send(line)
 	}
 	line := r.note(s, text)
 	if r.quiet {
 		return nil
 	}
-	return r.write([]byte(line + "\n"))
-}
-
-func (r *report) write(text []byte) error {
-	if _, err := r.io.Out.Write(text); err != nil {
-		return err
-	}
-	return r.io.Out.Flush()
+	return r.io.Out.Send([]byte(line + "\n"))
 }
 
 // note adds a line to the live screen's event list without printing it.
@@ -161,8 +153,7 @@ func (r *report) padded(s *show, i int) string {
 	for _, g := range s.groups {
 		most = max(most, output.Columns(output.Clean(g.spec)))
 	}
-	name := output.Clean(s.groups[i].spec)
-	return name + strings.Repeat(" ", most-output.Columns(name))
+	return pad(output.Clean(s.groups[i].spec), most)
 }
 
 func seconds(d time.Duration) string { return fmt.Sprintf("%.2fs", d.Seconds()) }
@@ -170,19 +161,16 @@ func seconds(d time.Duration) string { return fmt.Sprintf("%.2fs", d.Seconds()) 
 // end prints the final summary.
 func (r *report) end(s *show) error {
 	if r.format != output.JSON {
-		text := append([]byte{'\n'}, summary(s).Append(nil, output.Terminal{Width: r.io.Width, Color: r.io.Color})...)
-		return r.write(text)
+		text := append([]byte{'\n'}, summary(s).Append(nil, r.io.Terminal())...)
+		return r.io.Out.Send(text)
 	}
 	for i, g := range s.groups {
 		t := &s.sums[i]
-		gap := t.gap.Milliseconds()
-		killed := t.killed.Milliseconds()
-		took := t.took.Milliseconds()
 		records, repeated := g.counts()
 		if err := r.print(s, "", &record{
 			Event: "end", Strategy: g.spec, Changes: &t.changes, Voluntary: &t.voluntary, Forced: &t.forced, Excess: &t.excess, Rebalances: &t.rounds,
-			Skew: &t.skew, WorstSkew: &t.worstSkew, GapMS: &gap, KilledGapMS: &killed, TookMS: &took, Records: &records, Repeated: &repeated,
-			Unassigned: t.unassigned,
+			Skew: &t.skew, WorstSkew: &t.worstSkew, Records: &records, Repeated: &repeated, Unassigned: t.unassigned,
+			GapMS: new(t.gap.Milliseconds()), KilledGapMS: new(t.killed.Milliseconds()), TookMS: new(t.took.Milliseconds()),
 		}); err != nil {
 			return err
 		}
@@ -280,10 +268,7 @@ func (s *show) writeHTML() error {
 		data.Add(section)
 	}
 
-	if err := output.WriteFile(s.options.html, func(w io.Writer) error { return page.Write(w, data) }); err != nil {
-		return fmt.Errorf("--html: %w", err)
-	}
-	return nil
+	return page.WriteFile(s.options.html, data)
 }
 
 // table returns the summary, with the figures that a terminal has no room for.

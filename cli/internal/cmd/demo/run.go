@@ -169,9 +169,7 @@ func (s *show) loop(ctx context.Context, display console, keys <-chan byte) erro
 	// Without a duration, the channel stays nil and never fires.
 	var deadline <-chan time.Time
 	if d := s.options.duration; d > 0 {
-		timer := time.NewTimer(d)
-		defer timer.Stop()
-		deadline = timer.C
+		deadline = time.After(d)
 	}
 
 	if err := s.begin(change{kind: start}); err != nil {

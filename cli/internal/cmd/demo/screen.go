@@ -59,7 +59,6 @@ func (s *show) view(now time.Time) *view {
 	}
 	for i, g := range s.groups {
 		w := groupView{spec: g.spec, sums: s.sums[i], rebalancing: s.current.kind != "" && s.outcomes[i] == nil}
-		w.records, w.repeated = g.counts()
 		if w.rebalancing {
 			w.sums.addGap(s.current.kind, g.gap(now))
 		}

@@ -49,7 +49,7 @@ func (t *terminal) open() error {
 		t.typed = make(chan byte)
 		go t.listen(ctx)
 	}
-	return t.write([]byte(enter))
+	return t.io.Out.Send([]byte(enter))
 }
 
 // listen reads keys until ctx ends. It reads only when input is ready, because
@@ -87,7 +87,7 @@ func pressed(b []byte) []byte {
 }
 
 func (t *terminal) close() error {
-	err := t.write([]byte(exit))
+	err := t.io.Out.Send([]byte(exit))
 	if t.before == nil {
 		return err
 	}
@@ -120,12 +120,5 @@ func (t *terminal) show(text []byte) error {
 		return nil
 	}
 	t.last = bytes.Clone(text)
-	return t.write(text)
-}
-
-func (t *terminal) write(text []byte) error {
-	if _, err := t.io.Out.Write(text); err != nil {
-		return err
-	}
-	return t.io.Out.Flush()
+	return t.io.Out.Send(text)
 }

@@ -32,8 +32,6 @@ type groupView struct {
 	spec        string
 	rebalancing bool
 	sums        totals
-	records     int64
-	repeated    int64
 }
 
 // A memberView is a member of the selected group.

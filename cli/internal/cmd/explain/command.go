@@ -269,17 +269,13 @@ func (o *options) explain(
 }
 
 func (o *options) print(account *explanation.Account, doubts *doubt.List) error {
-	if o.format == output.JSON || o.format == output.YAML {
-		doc, err := output.EncodeJSON(struct {
+	if o.format.Structured() {
+		return output.PrintValue(o.IO.Out, o.format, struct {
 			*explanation.Account
 			Doubts []string `json:"doubts,omitempty"`
 		}{account, doubts.All()})
-		if err != nil {
-			return err
-		}
-		return output.Print(o.IO.Out, o.format, doc)
 	}
-	v := explanation.View{Terminal: output.Terminal{Width: o.IO.Width, Color: o.IO.Color},
+	v := explanation.View{Terminal: o.IO.Terminal(),
 		Wide: o.format == output.Wide,
 		Full: o.full, Steps: true}
 	_, err := o.IO.Out.Write(account.Append(doubts.AppendHeadline(nil, v.Terminal), v))

@@ -142,7 +142,7 @@ func newCheck(io *iostreams.Streams) *cobra.Command {
 				return err
 			}
 
-			return withClient(cmd.Context(), io, &opts.connect,
+			return opts.connect.Use(cmd.Context(), io.Err,
 				func(c *connect.Client) error { return opts.run(cmd.Context(), c) })
 		},
 	}
@@ -276,11 +276,8 @@ func (o *checkOptions) canFind(kind checkup.Kind) bool {
 
 // withoutDoubts returns the notes that are not shown as doubts.
 func withoutDoubts(notes []string, doubts *doubt.List) []string {
-	shown := map[string]bool{}
-	for _, text := range doubts.All() {
-		shown[text] = true
-	}
-	isShown := func(note string) bool { return shown[output.Clean(output.OneLine(note))] }
+	shown := doubts.All()
+	isShown := func(note string) bool { return slices.Contains(shown, output.Clean(output.OneLine(note))) }
 	return slices.DeleteFunc(slices.Clone(notes), isShown)
 }
 
@@ -318,19 +315,15 @@ func (o *checkOptions) commandLine(group string, words ...string) string {
 // print writes the result of a check in the requested format.
 func (o *checkOptions) print(doc *checkDocument) error {
 	if o.format != output.Table {
-		text, err := output.EncodeJSON(doc)
-		if err != nil {
-			return err
-		}
-		return output.Print(o.io.Out, o.format, text)
+		return output.PrintValue(o.io.Out, o.format, doc)
 	}
 
-	text := o.doubts.AppendHeadline(nil, term(o.io, o.format))
+	text := o.doubts.AppendHeadline(nil, o.io.TerminalFor(o.format))
 	line := func(cells ...output.Cell) {
 		for i := range cells {
 			cells[i].Text = output.Clean(cells[i].Text)
 		}
-		text = append(term(o.io, o.format).Wrap(text, cells...), '\n')
+		text = append(o.io.TerminalFor(o.format).Wrap(text, cells...), '\n')
 	}
 
 	for i, finding := range doc.Findings {

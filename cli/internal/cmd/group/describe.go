@@ -79,9 +79,6 @@ Describe and Read on the topic __consumer_offsets.`
 
 func newDescribe(io *iostreams.Streams, runF func(context.Context, *describeOptions) error) *cobra.Command {
 	opts := &describeOptions{io: io}
-	if runF == nil {
-		runF = runDescribe
-	}
 
 	cmd := &cobra.Command{
 		Use:   "describe GROUP",
@@ -148,7 +145,7 @@ func runDescribe(ctx context.Context, o *describeOptions) error {
 		return err
 	}
 	o.table = file.Table
-	return withClient(ctx, o.io, &o.connect, func(client *connect.Client) error {
+	return o.connect.Use(ctx, o.io.Err, func(client *connect.Client) error {
 		if o.watch > 0 {
 			return o.watchGroup(ctx, client)
 		}
@@ -188,7 +185,7 @@ func (o *describeOptions) showAndAssert(g *live.Group) error {
 // out.
 func (o *describeOptions) readSettled(ctx context.Context, client *connect.Client) (*live.Group, error) {
 	options, shown := live.Options{Wait: cmp.Or(o.wait, -1), Moving: true, Load: true}, false
-	if o.format != output.JSON && o.format != output.YAML {
+	if !o.format.Structured() {
 		options.Meanwhile = func(g *live.Group) error {
 			shown = true
 			err := cmp.Or(o.show(g), o.io.Out.Flush())
@@ -224,10 +221,10 @@ func (o *describeOptions) render(g *live.Group) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	if o.format != output.JSON && o.format != output.YAML {
+	if !o.format.Structured() {
 		g.Remarks = withoutDoubts(g.Remarks, &o.doubts)
 		r := newReport(g, b, o)
-		return r.append(o.doubts.AppendHeadline(nil, term(o.io, o.format))), nil
+		return r.append(o.doubts.AppendHeadline(nil, o.io.TerminalFor(o.format))), nil
 	}
 	described := groupDocument(g, b)
 	described.Doubts = o.doubts.All()

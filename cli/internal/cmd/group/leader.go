@@ -80,10 +80,10 @@ func readLeader(ctx context.Context, client *connect.Client, group string, membe
 // appendLeader names the leader, and says how far policy versions can be trusted.
 func (r *report) appendLeader(dst []byte) []byte {
 	if r.group.Leader != "" {
-		dst = r.appendLine(dst, output.Plain, "leader: "+r.names.Show(r.group.Leader))
+		dst = r.term.Line(dst, output.Plain, "leader: "+r.names.Show(r.group.Leader))
 	}
 	if r.group.HasPolicy() {
-		dst = r.appendLine(dst, output.Plain,
+		dst = r.term.Line(dst, output.Plain,
 			"POLICY is the version that a member had when it last joined; an edit alone may cause no join")
 	}
 	return dst

@@ -52,7 +52,7 @@ authorized to describe.`,
 }
 
 func runList(ctx context.Context, o *listOptions) error {
-	return withClient(ctx, o.io, &o.connect, func(client *connect.Client) error {
+	return o.connect.Use(ctx, o.io.Err, func(client *connect.Client) error {
 		groups, listErr := live.List(ctx, client)
 		if listErr != nil && len(groups) == 0 {
 			return listErr
@@ -71,14 +71,10 @@ func (o *listOptions) print(ctx context.Context, client *connect.Client, groups 
 			return err
 		}
 	}
-	if o.format == output.JSON || o.format == output.YAML {
-		doc, err := output.EncodeJSON(listDocument(groups, lags))
-		if err != nil {
-			return err
-		}
-		return output.Print(o.io.Out, o.format, doc)
+	if o.format.Structured() {
+		return output.PrintValue(o.io.Out, o.format, listDocument(groups, lags))
 	}
-	_, err = o.io.Out.Write(appendList(nil, groups, lags, term(o.io, o.format)))
+	_, err = o.io.Out.Write(appendList(nil, groups, lags, o.io.TerminalFor(o.format)))
 	return err
 }
 
@@ -108,14 +104,15 @@ func appendList(dst []byte, groups []live.Summary, lags map[string]*int64, p out
 		s := &groups[i]
 		members := output.Cell{Text: strconv.Itoa(s.Members)}
 		if s.Members < 0 {
-			members = dash("")
+			members = output.Unknown()
 		}
 		row := []output.Cell{{Text: output.Clean(s.Name)}, {Text: address(s.Coordinator.Addr, s.Coordinator.ID)},
-			dash(s.Type), dash(s.ProtocolType), dash(s.Protocol), dash(s.State), members}
+			output.Optional(s.Type), output.Optional(s.ProtocolType), output.Optional(s.Protocol),
+			output.Optional(s.State), members}
 		if lag := lags[s.Name]; lag != nil {
 			row = append(row, offset(*lag))
 		} else if lags != nil {
-			row = append(row, dash(""))
+			row = append(row, output.Unknown())
 		}
 		g.Row(row...)
 	}

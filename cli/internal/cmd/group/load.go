@@ -51,7 +51,7 @@ func share(g *live.Group, topic string, partition int) *float64 {
 
 func percent(n *float64) output.Cell {
 	if n == nil {
-		return dash("")
+		return output.Unknown()
 	}
 	return output.Utilisation(*n)
 }
@@ -63,9 +63,9 @@ func (r *report) appendLoad(dst []byte) []byte {
 	if l == nil {
 		return dst
 	}
-	dst = r.appendLine(dst, output.Plain, output.MembersNeeded(l.MembersNeeded, len(r.group.Members)))
+	dst = r.term.Line(dst, output.Plain, output.MembersNeeded(l.MembersNeeded, len(r.group.Members)))
 	if len(l.TooHot) > 0 {
-		dst = r.appendLine(dst, output.Bad, output.TooHot(strategy.ByTopic(l.TooHot), r.full || r.wide))
+		dst = r.term.Line(dst, output.Bad, output.TooHot(strategy.ByTopic(l.TooHot), r.full || r.wide))
 	}
 	return dst
 }
@@ -77,7 +77,7 @@ func appendReportGroups(dst []byte, groups []live.Summary, p output.Terminal) []
 		if live.ReportsOf(groups[i].Name, groups[i].Members) != "" {
 			text := fmt.Sprintf("A group NAME%s stores the load reports of group NAME, and has no members.",
 				workload.GroupSuffix)
-			return append(p.Wrap(append(dst, '\n'), output.Cell{Text: text}), '\n')
+			return p.Line(append(dst, '\n'), output.Plain, text)
 		}
 	}
 	return dst

@@ -17,53 +17,36 @@ import (
 // column appears only if the function returns true for at least one member.
 var memberColumns = []struct {
 	output.Column
-	cell   func(r *report, i int) output.Cell
-	show   func(m *live.Member) bool // if nil, the column is always shown
-	wide   bool                      // the column is shown only with -o wide
-	repeat func(m *live.Member) bool // reports whether the cell only repeats the start of the member id
+	cell func(r *report, i int) output.Cell
+	show func(m live.Member) bool // if nil, the column is always shown
+	wide bool                     // the column is shown only with -o wide
+
+	// text replaces cell and show in a column that needs a member with a text.
+	text func(m live.Member) string
+	inID bool // the text may only repeat the start of the member id
 }{
 	{Title: "CONSUMER-ID", cell: func(r *report, i int) output.Cell { return output.Cell{Text: r.names.Show(r.group.Members[i].ID)} }},
-	{
-		Title: "GROUP-INSTANCE-ID", cell: func(r *report, i int) output.Cell { return dash(r.group.Members[i].InstanceID) },
-		show: func(m *live.Member) bool { return m.InstanceID != "" }, repeat: func(m *live.Member) bool { return redundant(m.InstanceID, m.ID) },
-	},
-	{Title: "HOST", cell: func(r *report, i int) output.Cell { return dash(r.group.Members[i].Host) }},
-	{
-		Title: "CLIENT-ID", cell: func(r *report, i int) output.Cell { return dash(r.group.Members[i].ClientID) },
-		show: func(m *live.Member) bool { return m.ClientID != "" }, repeat: func(m *live.Member) bool { return redundant(m.ClientID, m.ID) },
-	},
-	{
-		Title: "RACK", cell: func(r *report, i int) output.Cell { return dash(r.group.Members[i].Rack) },
-		show: func(m *live.Member) bool { return m.Rack != "" }, wide: true,
-	},
+	{Title: "GROUP-INSTANCE-ID", text: func(m live.Member) string { return m.InstanceID }, inID: true},
+	{Title: "HOST", cell: func(r *report, i int) output.Cell { return output.Optional(r.group.Members[i].Host) }},
+	{Title: "CLIENT-ID", text: func(m live.Member) string { return m.ClientID }, inID: true},
+	{Title: "RACK", text: func(m live.Member) string { return m.Rack }, wide: true},
 	{
 		Title: "EPOCH", Right: true, cell: func(r *report, i int) output.Cell {
 			return output.Cell{Text: strconv.Itoa(int(r.group.Members[i].Epoch))}
 		},
-		show: func(m *live.Member) bool { return m.Epoch >= 0 }, wide: true,
+		show: func(m live.Member) bool { return m.Epoch >= 0 }, wide: true,
 	},
 	{
 		Title: "CAPACITY", Right: true, cell: capacityCell,
-		show: func(m *live.Member) bool { return m.Capacity > 1 || m.Draining },
+		show: func(m live.Member) bool { return m.Capacity > 1 || m.Draining },
 	},
-	{
-		Title: "REVISION",
-		cell:  func(r *report, i int) output.Cell { return dash(r.group.Members[i].Revision) },
-		show:  func(m *live.Member) bool { return m.Revision != "" },
-	},
-	{
-		Title: "POLICY",
-		cell:  func(r *report, i int) output.Cell { return dash(r.group.Members[i].Policy) },
-		show:  func(m *live.Member) bool { return m.Policy != "" },
-	},
+	{Title: "REVISION", text: func(m live.Member) string { return m.Revision }},
+	{Title: "POLICY", text: func(m live.Member) string { return m.Policy }},
 	{
 		Title: "LABELS", cell: labelsCell,
-		show: func(m *live.Member) bool { return len(m.Labels) > 0 }, wide: true,
+		show: func(m live.Member) bool { return len(m.Labels) > 0 }, wide: true,
 	},
-	{
-		Title: "TOPICS", cell: topicsCell,
-		show: func(*live.Member) bool { return true }, wide: true,
-	},
+	{Title: "TOPICS", cell: topicsCell, wide: true},
 	{
 		Title: "#PARTITIONS", Right: true,
 		cell: func(r *report, i int) output.Cell { return output.Cell{Text: strconv.Itoa(r.group.Members[i].Count())} },
@@ -95,13 +78,18 @@ func (r *report) membersWith(repeats bool) *output.Grid {
 	members := r.group.Members
 	var cells []func(*report, int) output.Cell
 	for _, c := range memberColumns {
+		if c.text != nil {
+			c.cell = func(_ *report, i int) output.Cell { return output.Optional(c.text(members[i])) }
+			c.show = func(m live.Member) bool { return c.text(m) != "" }
+		}
+		differsFromID := func(m live.Member) bool { return !redundant(c.text(m), m.ID) }
 		switch {
-		case c.wide && !r.wide, c.show != nil && !anyMember(members, c.show),
+		case c.wide && !r.wide, c.show != nil && !slices.ContainsFunc(members, c.show),
 			c.Title == "UTILISATION" && r.group.Load == nil:
 			continue
 		case hidesOwners(r.group) && slices.Contains([]string{"TOPICS", "#PARTITIONS", "LAG", "ASSIGNMENT"}, c.Title):
 			continue
-		case c.repeat != nil && !repeats && !anyMember(members, func(m *live.Member) bool { return !c.repeat(m) }):
+		case c.inID && !repeats && !slices.ContainsFunc(members, differsFromID):
 			continue
 		}
 		g.Columns = append(g.Columns, c.Column)
@@ -119,15 +107,6 @@ func (r *report) membersWith(repeats bool) *output.Grid {
 		g.Heading(fmt.Sprintf("... and %s with no higher lag; --full shows them", words.Count(rest, "more member")))
 	}
 	return g
-}
-
-func anyMember(members []live.Member, f func(*live.Member) bool) bool {
-	for i := range members {
-		if f(&members[i]) {
-			return true
-		}
-	}
-	return false
 }
 
 // selectMembers returns the indexes of the members to show. Names sort
@@ -152,7 +131,7 @@ func (r *report) selectMembers() []int {
 // one of the member's partitions is unknown.
 func lagCell(r *report, i int) output.Cell {
 	if r.lags[i] == 0 && r.unknownLag[int32(i)] {
-		return dash("")
+		return output.Unknown()
 	}
 	return offset(r.lags[i])
 }
@@ -171,7 +150,7 @@ func labelsCell(r *report, i int) output.Cell {
 	for _, key := range slices.Sorted(maps.Keys(labels)) {
 		parts = append(parts, output.Clean(key)+"="+output.Clean(labels[key]))
 	}
-	return dash(strings.Join(parts, ","))
+	return output.Optional(strings.Join(parts, ","))
 }
 
 func topicsCell(r *report, i int) output.Cell {
@@ -182,7 +161,7 @@ func topicsCell(r *report, i int) output.Cell {
 	if len(m.Topics) > truncatedRows {
 		return output.Cell{Text: words.Count(len(m.Topics), "topic")}
 	}
-	return dash(strings.Join(m.Topics, ","))
+	return output.Optional(strings.Join(m.Topics, ","))
 }
 
 func assignmentCell(r *report, i int) output.Cell {
@@ -195,7 +174,7 @@ func assignmentCell(r *report, i int) output.Cell {
 		return output.Cell{Text: strings.TrimSpace(text + " (set aside)"), Style: output.Bad}
 	}
 	if text == "" {
-		return dash("")
+		return output.Unknown()
 	}
 	return output.Cell{Text: text}
 }

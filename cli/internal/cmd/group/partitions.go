@@ -46,7 +46,7 @@ func (r *report) partitionGrid() *output.Grid {
 				if topic.Racks != nil {
 					replicas = strings.Join(topic.Racks[p], ",")
 				}
-				row = append(row, dash(replicas))
+				row = append(row, output.Optional(replicas))
 			}
 			grid.Row(row...)
 		}
@@ -61,7 +61,7 @@ func (r *report) owner(t *live.Topic, partition int) output.Cell {
 	if t.Subscribed && !t.Gone {
 		return output.Cell{Text: "NOBODY", Style: output.Bad}
 	}
-	return dash("")
+	return output.Unknown()
 }
 
 // topicGrid lists the topics of a large group. If there are many, it lists
@@ -97,7 +97,7 @@ func (r *report) topicGrid() *output.Grid {
 			}
 		}
 
-		behind := dash("")
+		behind := output.Unknown()
 		if mostBehind >= 0 {
 			behind = output.Cell{Text: fmt.Sprintf("%d: %d", mostBehind, topic.Lag(mostBehind))}
 		}

@@ -49,7 +49,7 @@ func newReassign(io *iostreams.Streams) *cobra.Command {
 			case o.retry < 0:
 				return cmdutil.Usage("--retry %s: must not be negative", o.retry)
 			}
-			return withClient(cmd.Context(), io, &o.connect,
+			return o.connect.Use(cmd.Context(), io.Err,
 				func(c *connect.Client) error { return o.run(cmd.Context(), c) })
 		},
 	}

@@ -57,11 +57,8 @@ exit code is 1 if a member could not be removed.`
 // rebalanceWait is how long to wait for a rebalance to finish.
 const rebalanceWait = 3 * time.Second
 
-func newRemoveMember(io *iostreams.Streams, runF func(context.Context, *removeOptions) error) *cobra.Command {
+func newRemoveMember(io *iostreams.Streams) *cobra.Command {
 	opts := &removeOptions{io: io}
-	if runF == nil {
-		runF = runRemove
-	}
 
 	cmd := &cobra.Command{
 		Use:   "remove-member GROUP",
@@ -77,7 +74,7 @@ func newRemoveMember(io *iostreams.Streams, runF func(context.Context, *removeOp
 			if err := opts.check(); err != nil {
 				return err
 			}
-			return runF(cmd.Context(), opts)
+			return runRemove(cmd.Context(), opts)
 		},
 	}
 
@@ -117,13 +114,14 @@ func (o *removeOptions) check() error {
 }
 
 func runRemove(ctx context.Context, o *removeOptions) error {
-	return withClient(ctx, o.io, &o.connect, func(client *connect.Client) error {
+	return o.connect.Use(ctx, o.io.Err, func(client *connect.Client) error {
 		g, err := live.Read(ctx, client, o.group, live.Options{Wait: rebalanceWait, Moving: true})
 		if err != nil {
 			return err
 		}
 		if o.list {
-			return o.print(g, outcomes(staticMembers(g), ""))
+			static := slices.DeleteFunc(slices.Clone(g.Members), func(m live.Member) bool { return m.InstanceID == "" })
+			return o.print(g, outcomes(static, ""))
 		}
 		chosen, err := o.choose(g)
 		if err != nil {
@@ -141,16 +139,6 @@ func runRemove(ctx context.Context, o *removeOptions) error {
 		}
 		return o.report(g, removed)
 	})
-}
-
-// staticMembers returns the members that have an instance id.
-func staticMembers(g *live.Group) (list []live.Member) {
-	for i := range g.Members {
-		if g.Members[i].InstanceID != "" {
-			list = append(list, g.Members[i])
-		}
-	}
-	return list
 }
 
 // choose returns the named members in group order, without duplicates. The
@@ -223,7 +211,7 @@ func (o *removeOptions) confirm(ctx context.Context, g *live.Group, chosen []liv
 	if o.yes {
 		return nil
 	}
-	text := removeGrid(g, outcomes(chosen, "")).Append(nil, term(o.io, output.Table))
+	text := removeGrid(g, outcomes(chosen, "")).Append(nil, o.io.Terminal())
 	partitions, known := 0, true
 	for i := range chosen {
 		n, ok := count(g, &chosen[i])
@@ -286,45 +274,38 @@ func (o *removeOptions) report(g *live.Group, removed []live.Removal) error {
 }
 
 func (o *removeOptions) print(g *live.Group, list []outcome) error {
-	if o.format == output.JSON || o.format == output.YAML {
-		doc, err := output.EncodeJSON(removeDocument(g, list, o.dryRun || o.list))
-		if err != nil {
-			return err
-		}
-		return output.Print(o.io.Out, o.format, doc)
+	if o.format.Structured() {
+		return output.PrintValue(o.io.Out, o.format, removeDocument(g, list, o.dryRun || o.list))
 	}
 	if len(list) == 0 {
 		_, err := fmt.Fprintf(o.io.Out, "group %s has no static members\n", output.Clean(g.Name))
 		return err
 	}
-	_, err := o.io.Out.Write(removeGrid(g, list).Append(nil, term(o.io, o.format)))
+	_, err := o.io.Out.Write(removeGrid(g, list).Append(nil, o.io.TerminalFor(o.format)))
 	return err
 }
 
 // count returns a member's partition count, if it is known.
 func count(g *live.Group, m *live.Member) (n int, known bool) {
-	if g.Moving() && g.Type == live.Classic {
+	if hidesOwners(g) {
 		return 0, false
 	}
 	return m.Count(), true
 }
 
 func removeGrid(g *live.Group, list []outcome) *output.Grid {
-	results := false
-	for i := range list {
-		results = results || list[i].what != ""
-	}
+	results := slices.ContainsFunc(list, func(o outcome) bool { return o.what != "" })
 	grid := &output.Grid{Columns: []output.Column{{Title: "GROUP-INSTANCE-ID"}, {Title: "CONSUMER-ID"}, {Title: "HOST"}, {Title: "#PARTITIONS", Right: true}}}
 	if results {
 		grid.Columns = append(grid.Columns, output.Column{Title: "RESULT", Fold: true})
 	}
 	for i := range list {
 		m := &list[i].member
-		partitions := dash("")
+		partitions := output.Unknown()
 		if n, known := count(g, m); known {
 			partitions = output.Cell{Text: strconv.Itoa(n)}
 		}
-		row := []output.Cell{dash(m.InstanceID), dash(m.ID), dash(m.Host), partitions}
+		row := []output.Cell{output.Optional(m.InstanceID), output.Optional(m.ID), output.Optional(m.Host), partitions}
 		if results {
 			cell := output.Cell{Text: list[i].what}
 			if list[i].err != nil {

@@ -34,7 +34,7 @@ type report struct {
 }
 
 func newReport(g *live.Group, c *live.Balance, o *describeOptions) *report {
-	r := &report{group: g, comparison: c, full: o.full, wide: o.format == output.Wide, term: term(o.io, o.format),
+	r := &report{group: g, comparison: c, full: o.full, wide: o.format == output.Wide, term: o.io.TerminalFor(o.format),
 		names: output.FullNames()}
 	r.lags, r.lag = g.Lags()
 	r.unknownLag = map[int32]bool{}
@@ -69,7 +69,7 @@ func (r *report) fits() bool {
 
 func (r *report) append(dst []byte) []byte {
 	dst = r.stateGrid().Append(dst, r.term)
-	dst = r.appendLine(append(dst, '\n'), output.Plain, r.summary())
+	dst = r.term.Line(append(dst, '\n'), output.Plain, r.summary())
 	dst = r.appendWarnings(r.appendLoad(dst))
 	dst = r.appendDeploy(dst)
 	dst = r.appendLeader(dst)
@@ -94,7 +94,7 @@ func (r *report) appendDeploy(dst []byte) []byte {
 		limit = len(r.group.Members)
 	}
 	for _, text := range r.group.Deploy.Sentences(limit) {
-		dst = r.appendLine(dst, output.Plain, "deploy: "+r.names.Within(text))
+		dst = r.term.Line(dst, output.Plain, "deploy: "+r.names.Within(text))
 	}
 	return dst
 }
@@ -102,10 +102,6 @@ func (r *report) appendDeploy(dst []byte) []byte {
 // hidesOwners reports whether the broker withholds the assignment, as it does
 // while a classic group rebalances.
 func hidesOwners(g *live.Group) bool { return g.Moving() && g.Type == live.Classic }
-
-func (r *report) appendLine(dst []byte, style output.Style, text string) []byte {
-	return append(r.term.Wrap(dst, output.Cell{Text: text, Style: style}), '\n')
-}
 
 // stateGrid shows the group with the columns of kafka-consumer-groups --state.
 func (r *report) stateGrid() *output.Grid {
@@ -115,7 +111,7 @@ func (r *report) stateGrid() *output.Grid {
 	}}
 	row := []output.Cell{
 		{Text: output.Clean(g.Name)}, {Text: address(g.Coordinator.Addr, g.Coordinator.ID)},
-		dash(g.Type), dash(g.Protocol), dash(g.State),
+		output.Optional(g.Type), output.Optional(g.Protocol), output.Optional(g.State),
 	}
 	if g.Epoch >= 0 {
 		grid.Columns = append(grid.Columns, output.Column{Title: "GROUP-EPOCH", Right: true})
@@ -172,21 +168,21 @@ func (r *report) appendWarnings(dst []byte) []byte {
 	group := r.group
 	switch {
 	case hidesOwners(group):
-		dst = r.appendLine(dst, output.Bad,
+		dst = r.term.Line(dst, output.Bad,
 			"the group is rebalancing; the broker shows its members, but not their partitions")
 	case group.Moving():
-		dst = r.appendLine(dst, output.Bad,
+		dst = r.term.Line(dst, output.Bad,
 			"the group is rebalancing; members have yet to reach their target assignments")
 		// Members that have not reached the group's epoch delay the rebalance.
 		caughtUp := func(m live.Member) bool { return m.Epoch >= group.Epoch }
 		behind := slices.DeleteFunc(slices.Clone(group.Members), caughtUp)
 		for _, m := range behind[:min(len(behind), truncatedRows)] {
-			dst = r.appendLine(dst, output.Changed,
+			dst = r.term.Line(dst, output.Changed,
 				output.Clean(fmt.Sprintf("member %s (%s) is still at epoch %d; its target is %s",
 					m.ID, m.ClientID, m.Epoch, cmp.Or(output.Partitions("", m.Target), "empty"))))
 		}
 	case len(group.Members) == 0:
-		dst = r.appendLine(dst, output.Bad, "the group has no members")
+		dst = r.term.Line(dst, output.Bad, "the group has no members")
 	}
 
 	if unowned := group.Unconsumed(); len(unowned) > 0 {
@@ -200,21 +196,21 @@ func (r *report) appendWarnings(dst []byte) []byte {
 		if group.CommitsUnknown {
 			label = "NO MEMBER OWNS "
 		}
-		dst = r.appendLine(dst, output.Bad, label+text)
+		dst = r.term.Line(dst, output.Bad, label+text)
 	}
 
 	for _, remark := range memberRemarks(group) {
-		dst = r.appendLine(dst, output.Changed, "remark: "+output.Clean(remark))
+		dst = r.term.Line(dst, output.Changed, "remark: "+output.Clean(remark))
 	}
 	shown := group.Remarks
 	if len(shown) > truncatedRows && !r.full {
 		shown = shown[:truncatedRows]
 	}
 	for _, remark := range shown {
-		dst = r.appendLine(dst, output.Changed, "remark: "+output.Clean(remark))
+		dst = r.term.Line(dst, output.Changed, "remark: "+output.Clean(remark))
 	}
 	if rest := len(group.Remarks) - len(shown); rest > 0 {
-		dst = r.appendLine(dst, output.Changed,
+		dst = r.term.Line(dst, output.Changed,
 			fmt.Sprintf("... and %s; --full shows them", words.Count(rest, "more remark")))
 	}
 	return dst
@@ -227,7 +223,7 @@ const maxListed = 160
 // offset formats an offset or a lag.
 func offset(n int64) output.Cell {
 	if n == live.Unknown {
-		return dash("")
+		return output.Unknown()
 	}
 	return output.Cell{Text: strconv.FormatInt(n, 10)}
 }

@@ -49,8 +49,7 @@ func (o *describeOptions) watchGroup(ctx context.Context, client *connect.Client
 func (o *describeOptions) snapshot(ctx context.Context, client *connect.Client) ([]byte, error) {
 	// JSON and YAML output skips a rebalancing group, because scripts expect a
 	// complete assignment in every document.
-	tables := o.format != output.JSON && o.format != output.YAML
-	g, err := live.Read(ctx, client, o.group, live.Options{Wait: -1, Moving: tables, Load: true})
+	g, err := live.Read(ctx, client, o.group, live.Options{Wait: -1, Moving: !o.format.Structured(), Load: true})
 	if err != nil {
 		return nil, err
 	}
@@ -63,14 +62,14 @@ func (o *describeOptions) snapshot(ctx context.Context, client *connect.Client) 
 // previous ones on a terminal. With JSON and YAML, errors go to standard error.
 func (o *describeOptions) showSnapshot(text []byte, problem error) error {
 	var b bytes.Buffer
-	documents := o.format == output.JSON || o.format == output.YAML
+	documents := o.format.Structured()
 	if problem != nil {
 		problemText := output.CleanText(problem.Error())
 		if documents {
 			fmt.Fprintf(o.io.Err, "%s: %s\n", o.io.Name, problemText)
 			return nil
 		}
-		text = append(term(o.io, o.format).Wrap(nil, output.Cell{Text: problemText, Style: output.Bad}), '\n')
+		text = o.io.TerminalFor(o.format).Line(nil, output.Bad, problemText)
 	}
 	switch {
 	case o.format == output.YAML:
@@ -86,8 +85,5 @@ func (o *describeOptions) showSnapshot(text []byte, problem error) error {
 	if !documents && !o.io.OutTerminal {
 		b.WriteByte('\n')
 	}
-	if _, err := o.io.Out.Write(b.Bytes()); err != nil {
-		return err
-	}
-	return o.io.Out.Flush()
+	return o.io.Out.Send(b.Bytes())
 }

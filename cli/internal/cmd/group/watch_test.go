@@ -46,7 +46,7 @@ func watch(t *testing.T, args string, terminal bool) string {
 	out := &looks{left: 2, end: cancel}
 	streams, _, _ := iostreams.Test("")
 	streams.Out, streams.OutTerminal = iostreams.NewWriter(out), terminal
-	cmd := newDescribe(streams, nil)
+	cmd := newDescribe(streams, runDescribe)
 	cmd.SetContext(ctx)
 	if err := execute(cmd, "billing --brokers embedded --watch=100ms "+args); !errors.Is(err, context.Canceled) {
 		t.Fatalf("%s: %v\n%s", args, err, out.text.String())

@@ -126,12 +126,13 @@ func newCommand(opts *options) *cobra.Command {
 	flags.StringVarP(&opts.group, "group", "g", "", "the `NAME` of the group, as an alternative to the argument")
 	flags.StringArrayVar(&opts.logs, "broker-log", nil,
 		"read a broker log from `FILE` (- for standard input); may be repeated")
-	flags.Var(&opts.zone, "log-zone",
-		"the time `ZONE` to assume if a log timestamp has no zone, such as UTC, Local or Europe/Berlin (default UTC)")
+	flags.Func("log-zone",
+		"the time `ZONE` to assume if a log timestamp has no zone, such as UTC, Local or Europe/Berlin (default UTC)",
+		opts.zone.Set)
 	flags.StringArrayVar(&opts.traces, "trace", nil,
 		"read a consumer trace from `FILE` (- for standard input); may be repeated")
-	flags.Var(&opts.since, "since", "only generations since `TIME`: an age such as 24h, or a timestamp such as "+
-		"2026-12-01T03:00:00Z")
+	flags.Func("since", "only generations since `TIME`: an age such as 24h, or a timestamp such as "+
+		"2026-12-01T03:00:00Z", opts.since.Set)
 	flags.IntVar(&opts.last, "last", 0,
 		"only the latest `N` generations (default: all, but the table shows the latest 20)")
 	flags.StringVar(&opts.save, "save", "", "write a trace to `FILE`")
@@ -208,19 +209,6 @@ func (z *zone) Set(text string) (err error) {
 	return nil
 }
 
-func (z *zone) location() *time.Location {
-	if z.Location == nil {
-		return time.UTC
-	}
-	return z.Location
-}
-
-// String implements pflag.Value.
-func (z *zone) String() string { return "" }
-
-// Type implements pflag.Value.
-func (z *zone) Type() string { return "zone" }
-
 // since is the value of the --since flag: either a timestamp or an age.
 type since struct {
 	at  time.Time
@@ -247,9 +235,3 @@ func (s *since) time(now time.Time) time.Time {
 	}
 	return s.at
 }
-
-// String implements pflag.Value.
-func (s *since) String() string { return "" }
-
-// Type implements pflag.Value.
-func (s *since) Type() string { return "time" }

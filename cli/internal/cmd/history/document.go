@@ -204,8 +204,7 @@ func generation(from *history.Generation, moves []history.Move) *generationDoc {
 		out.Count = &from.Count
 	}
 	if !from.Settled.IsZero() {
-		ms := max(0, from.Settled.Sub(from.Time).Milliseconds())
-		out.SettledMS = &ms
+		out.SettledMS = new(max(0, from.Settled.Sub(from.Time).Milliseconds()))
 	}
 	if from.Measured {
 		out.Metrics = &from.Metrics

@@ -1,6 +1,7 @@
 package history
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -49,7 +50,8 @@ type logRead struct {
 func run(ctx context.Context, o *options) error {
 	a := &findings{}
 	if o.usesCluster() {
-		if err := o.ask(ctx, a); err != nil {
+		read := func(client *connect.Client) error { return o.readGenerations(ctx, client, a) }
+		if err := o.connect.Use(ctx, o.io.Err, read); err != nil {
 			return err
 		}
 	}
@@ -73,21 +75,6 @@ func run(ctx context.Context, o *options) error {
 		return err
 	}
 	return o.print(a)
-}
-
-// ask reads the group's records from a cluster.
-func (o *options) ask(ctx context.Context, a *findings) error {
-	client, err := o.connect.Dial(ctx, o.io.Err)
-	if err != nil {
-		return err
-	}
-	defer func() { _ = client.Close() }() // the error is irrelevant, because no request is pending
-	defer context.AfterFunc(ctx, client.Cut)()
-	err = o.readGenerations(ctx, client, a)
-	if ctx.Err() != nil {
-		return ctx.Err()
-	}
-	return err
 }
 
 // readGenerations reads the group's generations from its partition of
@@ -206,7 +193,7 @@ func (o *options) readLogs(ctx context.Context, found *findings) error {
 		return nil
 	}
 
-	parsed := brokerlog.New(o.group, o.zone.location())
+	parsed := brokerlog.New(o.group, cmp.Or(o.zone.Location, time.UTC))
 	for _, name := range o.logs {
 		if err := o.read(ctx, name, parsed.Read); err != nil {
 			return err
@@ -222,7 +209,7 @@ func (o *options) readLogs(ctx context.Context, found *findings) error {
 	}
 	if parsed.UnknownZone != "" {
 		found.remark("times marked %s are read in the zone %s; name their zone with --log-zone, such as Europe/Berlin",
-			parsed.UnknownZone, o.zone.location())
+			parsed.UnknownZone, cmp.Or(o.zone.Location, time.UTC))
 	}
 	if parsed.YearAssumed {
 		found.remark("timestamps without a year are assumed to be from the last twelve months")
@@ -367,13 +354,10 @@ func (o *options) write(a *findings) error {
 		return nil
 	}
 	d, err := o.page(a)
-	if err == nil {
-		err = output.WriteFile(o.html, func(w io.Writer) error { return page.Write(w, d) })
-	}
 	if err != nil {
 		return fmt.Errorf("--html: %w", err)
 	}
-	return nil
+	return page.WriteFile(o.html, d)
 }
 
 // writeTrace reports whether the trace has a line.

@@ -11,19 +11,17 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/judge"
 	"github.com/assignkit/assignkit/cli/internal/output"
 	"github.com/assignkit/assignkit/internal/words"
+	"github.com/assignkit/assignkit/strategy"
 )
 
 // shown is the default number of generations in the table.
 const shown = 20
 
 func (o *options) print(a *findings) error {
-	if o.format == output.JSON || o.format == output.YAML {
+	if o.format.Structured() {
 		return output.Stream(o.io.Out, o.format, parts(a))
 	}
-	r := &report{findings: a, term: output.Terminal{Color: o.io.Color}, wide: o.format == output.Wide}
-	if !r.wide {
-		r.term.Width = o.io.Width
-	}
+	r := &report{findings: a, term: o.io.TerminalFor(o.format), wide: o.format == output.Wide}
 	r.list = a.Selected()
 	if more := len(r.list) - shown; more > 0 && o.last == 0 && !r.wide {
 		r.list, r.hidden = r.list[more:], more
@@ -49,13 +47,13 @@ func (r *report) append(dst []byte) []byte {
 		if i == 0 {
 			style = output.Bold
 		}
-		dst = r.say(dst, style, text)
+		dst = r.term.Line(dst, style, text)
 	}
 	for _, text := range flags(r.findings, r.wide) {
-		dst = r.say(dst, output.Bad, text)
+		dst = r.term.Line(dst, output.Bad, text)
 	}
 	for _, text := range r.remarks {
-		dst = r.say(dst, output.Changed, "remark: "+output.Clean(text))
+		dst = r.term.Line(dst, output.Changed, "remark: "+output.Clean(text))
 	}
 	if len(r.list) == 0 {
 		return dst
@@ -66,7 +64,7 @@ func (r *report) append(dst []byte) []byte {
 	dst = append(dst, '\n')
 	dst = grid.Append(dst, r.term)
 	if r.hidden > 0 {
-		dst = r.say(dst, output.Faint,
+		dst = r.term.Line(dst, output.Faint,
 			words.Count(r.hidden, "earlier generation")+" not shown; --last or -o wide shows more.")
 	}
 	dst = legend.Append(dst, r.term, grid)
@@ -76,15 +74,11 @@ func (r *report) append(dst []byte) []byte {
 		if len(g.Members) > 0 {
 			title := fmt.Sprintf("Generation %d, %s:", g.Generation, words.Count(len(g.Members), "member"))
 			dst = append(dst, '\n')
-			dst = r.say(dst, output.Bold, title)
+			dst = r.term.Line(dst, output.Bold, title)
 			return r.members(g).Append(dst, r.term)
 		}
 	}
 	return dst
-}
-
-func (r *report) say(dst []byte, style output.Style, text string) []byte {
-	return append(r.term.Wrap(dst, output.Cell{Text: text, Style: style}), '\n')
 }
 
 // shorten chooses short forms of member ids.
@@ -216,9 +210,9 @@ func (r *report) generations() *output.Grid {
 	for _, gen := range r.list {
 		row := []output.Cell{{Text: strconv.Itoa(int(gen.Generation))}, {Text: r.when(gen.Time)},
 			number(gen.Count, gen.Count >= 0), number(gen.Voluntary+gen.Forced, !gen.Noted),
-			number(gen.Metrics.Excess, gen.Judged()), dash("")}
+			number(gen.Metrics.Excess, gen.Judged()), output.Unknown()}
 		if gen.Deleted {
-			row[0] = dash("")
+			row[0] = output.Unknown()
 		}
 		if gen.Judged() && gen.Metrics.Excess > 0 {
 			row[4].Style = output.Bad
@@ -228,12 +222,12 @@ func (r *report) generations() *output.Grid {
 		}
 
 		if r.wide {
-			record := dash("")
+			record := output.Unknown()
 			if gen.Offset >= 0 {
 				record = output.Cell{Text: strconv.FormatInt(gen.Offset, 10)}
 			}
 			row = append(row, number(gen.Forced, !gen.Noted), number(gen.Withheld, !gen.Noted),
-				number(gen.Idle, !gen.Noted), dash(gen.Assignor), dash(gen.Leader), record)
+				number(gen.Idle, !gen.Noted), output.Optional(gen.Assignor), output.Optional(gen.Leader), record)
 		}
 		row = append(row, output.Cell{Text: why(gen, r.names)})
 		grid.Row(row...)
@@ -369,34 +363,24 @@ func (r *report) members(x *history.Generation) *output.Grid {
 		{Title: "CONSUMER-ID"}, {Title: "HOST"}, {Title: "PARTITIONS", Right: true}, {Title: "ASSIGNMENT", Fold: true},
 	}}
 	for _, m := range x.Members {
-		n := 0
-		for i := range m.Assigned {
-			n += len(m.Assigned[i].Partitions)
-		}
-		cell := dash("")
+		n := strategy.Count(m.Assigned)
+		cell := output.Unknown()
 		switch {
 		case m.Problem != "":
 			cell = output.Cell{Text: output.Clean(m.Problem), Style: output.Bad}
 		case n > 0:
 			cell = output.Cell{Text: output.Partitions("", m.Assigned)}
 		}
-		g.Row(output.Cell{Text: r.names.Show(m.ID)}, dash(m.Host), output.Cell{Text: strconv.Itoa(n)}, cell)
+		g.Row(output.Cell{Text: r.names.Show(m.ID)}, output.Optional(m.Host), output.Cell{Text: strconv.Itoa(n)}, cell)
 	}
 	return g
 }
 
 func number(n int, known bool) output.Cell {
 	if !known {
-		return dash("")
-	}
-	return output.Cell{Text: strconv.Itoa(n)}
-}
-
-func dash(text string) output.Cell {
-	if text == "" {
 		return output.Unknown()
 	}
-	return output.Cell{Text: output.Clean(text)}
+	return output.Cell{Text: strconv.Itoa(n)}
 }
 
 // stamp formats a time with Kafka's millisecond precision.

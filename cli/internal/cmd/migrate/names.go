@@ -3,6 +3,7 @@ package migrate
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/assignkit/assignkit/cli/internal/specs"
@@ -74,18 +75,14 @@ func parseName(item string) (strategyName, error) {
 // cooperatively. Every listed assignor must be cooperative, not only the
 // assignor that the group selects.
 func allCooperative(list []strategyName) bool {
-	for _, n := range list {
-		if !n.cooperative {
-			return false
-		}
-	}
-	return true
+	return !slices.ContainsFunc(list, func(n strategyName) bool { return !n.cooperative })
 }
 
-func joinSpecs(list []strategyName) string {
-	words := make([]string, len(list))
-	for i, n := range list {
-		words[i] = n.spec
+func joinSpecs(list []strategyName) string { return strings.Join(specsOf(list), ",") }
+
+func specsOf(list []strategyName) (written []string) {
+	for _, n := range list {
+		written = append(written, n.spec)
 	}
-	return strings.Join(words, ",")
+	return written
 }

@@ -8,23 +8,16 @@ import (
 )
 
 func (o *options) print(m *migration) error {
-	if o.format == output.JSON || o.format == output.YAML {
-		doc, err := output.EncodeJSON(document(m))
-		if err != nil {
-			return err
-		}
-		return output.Print(o.io.Out, o.format, doc)
+	if o.format.Structured() {
+		return output.PrintValue(o.io.Out, o.format, document(m))
 	}
-	p := output.Terminal{Color: o.io.Color}
-	if o.format == output.Table {
-		p.Width = o.io.Width
-	}
+	p := o.io.TerminalFor(o.format)
 	dst := table(m).Append(nil, p)
 	for i, text := range m.remarks() {
 		if i == 0 {
 			dst = append(dst, '\n')
 		}
-		dst = append(p.Wrap(dst, output.Cell{Text: output.Clean(text)}), '\n')
+		dst = p.Line(dst, output.Plain, output.Clean(text))
 	}
 	_, err := o.io.Out.Write(dst)
 	return err
@@ -37,7 +30,7 @@ func table(m *migration) *output.Grid {
 	for i := range m.steps {
 		s := &m.steps[i]
 		row := []output.Cell{
-			dash(""), dash(""), dash(s.away), dash(s.then),
+			output.Unknown(), output.Unknown(), output.Optional(s.away), output.Optional(s.then),
 			{Text: fmt.Sprintf("%d of %d", s.cooperative, m.members)},
 			{Text: output.Clean(joinSpecs(m.lists[s.deploy]))},
 		}
@@ -55,13 +48,6 @@ func table(m *migration) *output.Grid {
 		g.Row(row...)
 	}
 	return g
-}
-
-func dash(text string) output.Cell {
-	if text == "" {
-		return output.Unknown()
-	}
-	return output.Cell{Text: output.Clean(text)}
 }
 
 // doc is the stable JSON format, documented in docs/reference/formats.md.
@@ -97,11 +83,7 @@ func document(m *migration) doc {
 		d.Steps = append(d.Steps, line)
 	}
 	for _, list := range m.instead() {
-		var words []string
-		for _, n := range list {
-			words = append(words, n.spec)
-		}
-		d.Instead = append(d.Instead, words)
+		d.Instead = append(d.Instead, specsOf(list))
 	}
 	return d
 }

@@ -53,14 +53,9 @@ func changed(was, is pluginfile.Locked) string {
 	differs("environment", environment(was), environment(is))
 
 	// Compare the checksums of every platform that either entry has.
-	platforms := slices.Sorted(maps.Keys(is.SHA256))
-	for p := range was.SHA256 {
-		if _, ok := is.SHA256[p]; !ok {
-			platforms = append(platforms, p)
-		}
-	}
+	platforms := slices.AppendSeq(slices.Collect(maps.Keys(is.SHA256)), maps.Keys(was.SHA256))
 	slices.Sort(platforms)
-	for _, platform := range platforms {
+	for _, platform := range slices.Compact(platforms) {
 		old, had := was.SHA256[platform]
 		switch sum, has := is.SHA256[platform]; {
 		case !had:

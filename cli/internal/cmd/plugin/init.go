@@ -2,6 +2,7 @@ package plugin
 
 import (
 	"bytes"
+	"cmp"
 	"embed"
 	"errors"
 	"fmt"
@@ -130,10 +131,7 @@ func runInit(o *initOptions) error {
 		data.Version = "v0.0.0" // go.mod needs a version even for a replaced module
 	}
 
-	dir := o.dir
-	if dir == "" {
-		dir = pluginfile.FilePrefix + o.name
-	}
+	dir := cmp.Or(o.dir, pluginfile.FilePrefix+o.name)
 	files, err := project(o.language, data)
 	if err != nil {
 		return err

@@ -1,6 +1,7 @@
 package plugin
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -45,7 +46,7 @@ The exit code is 1 if the file of --lock does not exist, or no folder of
 --folder does.`,
 		Example: `  assignctl plugin list
   assignctl plugin list --lock plugins/assignors.lock -o wide`,
-		Args: noPlace("list"),
+		Args: noPlace,
 		RunE: func(*cobra.Command, []string) error { return runList(opts) },
 	}
 	cmd.Flags().SortFlags = false
@@ -68,14 +69,10 @@ func runList(o *listOptions) error {
 			o.io.Name, pluginfile.DefaultLock, output.CleanText(advice))
 	}
 
-	if o.format == output.JSON || o.format == output.YAML {
-		doc, err := document(found)
-		if err != nil {
-			return err
-		}
-		return output.Print(o.io.Out, o.format, doc)
+	if o.format.Structured() {
+		return output.PrintValue(o.io.Out, o.format, document(found))
 	}
-	_, err = o.io.Out.Write(appendList(nil, found, o.format == output.Wide, term(o.io, o.format)))
+	_, err = o.io.Out.Write(appendList(nil, found, o.format == output.Wide, o.io.TerminalFor(o.format)))
 	return err
 }
 
@@ -90,17 +87,14 @@ func appendList(dst []byte, found []pluginfile.Found, wide bool, p output.Termin
 		g.Columns = append(g.Columns, output.Column{Title: "ENVIRONMENT"}, output.Column{Title: "PATH"}, output.Column{Title: "WHY"})
 	}
 	for _, f := range found {
-		l := f.Locked
-		if l == nil {
-			l = &pluginfile.Locked{}
-		}
-		row := []output.Cell{{Text: output.Clean(f.Name)}, dash(l.Version), dash(l.Assignor), dash(l.Rebalance), dash(platforms(l)), {Text: state(f), Style: styleOf(f)}}
+		l := cmp.Or(f.Locked, &pluginfile.Locked{})
+		row := []output.Cell{{Text: output.Clean(f.Name)}, output.Optional(l.Version), output.Optional(l.Assignor), output.Optional(l.Rebalance), output.Optional(platforms(l)), {Text: state(f), Style: styleOf(f)}}
 		if wide {
 			variables := ""
 			if f.Locked != nil {
 				variables = environment(*l)
 			}
-			row = append(row, dash(variables), dash(f.Path), dash(reason(f)))
+			row = append(row, output.Optional(variables), output.Optional(f.Path), output.Optional(reason(f)))
 		}
 		g.Row(row...)
 	}
@@ -134,7 +128,7 @@ type listed struct {
 	SHA256       map[string]string `json:"sha256"`
 }
 
-func document(found []pluginfile.Found) ([]byte, error) {
+func document(found []pluginfile.Found) map[string][]listed {
 	list := make([]listed, len(found))
 	for i, f := range found {
 		e := listed{Name: f.Name, State: state(f), Why: reason(f), Path: f.Path, Signals: []string{}, Environment: []string{}, SHA256: map[string]string{}}
@@ -153,7 +147,7 @@ func document(found []pluginfile.Found) ([]byte, error) {
 		}
 		list[i] = e
 	}
-	return output.EncodeJSON(map[string]any{"plugins": list})
+	return map[string][]listed{"plugins": list}
 }
 
 // legend explains the columns of the list of plugins.

@@ -37,9 +37,6 @@ type lockOptions struct {
 // newLock returns the lock command. If runF is not nil, it replaces the action.
 func newLock(io *iostreams.Streams, runF func(context.Context, *lockOptions) error) *cobra.Command {
 	opts := &lockOptions{io: io}
-	if runF == nil {
-		runF = runLock
-	}
 
 	cmd := &cobra.Command{
 		Use:   "lock PATH...",

@@ -21,7 +21,6 @@ import (
 
 	"github.com/assignkit/assignkit/cli/internal/cmdutil"
 	"github.com/assignkit/assignkit/cli/internal/iostreams"
-	"github.com/assignkit/assignkit/cli/internal/output"
 	"github.com/assignkit/assignkit/internal/pluginfile"
 	host "github.com/assignkit/assignkit/plugin"
 )
@@ -48,7 +47,7 @@ a strategy, give this specification:
 
 		SuggestionsMinimumDistance: 2,
 	}
-	cmd.AddCommand(newInit(io), newLock(io, nil), newVerify(io), newList(io), newTest(io))
+	cmd.AddCommand(newInit(io), newLock(io, runLock), newVerify(io), newList(io), newTest(io))
 	return cmd
 }
 
@@ -65,13 +64,11 @@ func (p *place) addFlags(flags *pflag.FlagSet) {
 }
 
 // noPlace rejects positional arguments, and points to the flags to use instead.
-func noPlace(command string) cobra.PositionalArgs {
-	return func(_ *cobra.Command, args []string) error {
-		if len(args) == 0 {
-			return nil
-		}
-		return wrongPlace(command, "no argument", args[0])
+func noPlace(_ *cobra.Command, args []string) error {
+	if len(args) == 0 {
+		return nil
 	}
+	return wrongPlace("list", "no argument", args[0])
 }
 
 // wrongPlace returns the error for an argument that may be meant as the place of
@@ -118,22 +115,6 @@ func (p *place) read() (*pluginfile.Lock, error) {
 		return nil, noLock(path)
 	}
 	return l, err
-}
-
-// term returns the terminal settings for a format.
-func term(io *iostreams.Streams, format output.Format) output.Terminal {
-	p := output.Terminal{Color: io.Color}
-	if format == output.Table {
-		p.Width = io.Width
-	}
-	return p
-}
-
-func dash(text string) output.Cell {
-	if text == "" {
-		return output.Cell{Text: "-", Style: output.Faint}
-	}
-	return output.Cell{Text: output.Clean(text)}
 }
 
 // lockedNames returns the plugin names in the lock file, for shell completion.

@@ -1,6 +1,7 @@
 package plugin
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -96,10 +97,7 @@ NAME from the lock file.`,
 // byPath reports whether the argument is an executable's path rather than a
 // plugin name from the lock file.
 func (o *testOptions) byPath() bool {
-	if strings.ContainsRune(o.what, '/') || strings.ContainsRune(o.what, filepath.Separator) {
-		return true
-	}
-	return strings.HasPrefix(o.what, pluginfile.FilePrefix)
+	return strings.Contains(filepath.ToSlash(o.what), "/") || strings.HasPrefix(o.what, pluginfile.FilePrefix)
 }
 
 // runTest checks a plugin against the rules of strategytest, and prints each
@@ -146,9 +144,7 @@ func runTest(ctx context.Context, o *testOptions) error {
 		if err == nil {
 			return assignor
 		}
-		if startErr == nil {
-			startErr = err
-		}
+		startErr = cmp.Or(startErr, err)
 		return nil
 	}
 
@@ -167,13 +163,11 @@ func runTest(ctx context.Context, o *testOptions) error {
 			broken++
 		}
 		// o.io.Out stores any write error, which is reported later.
-		_, _ = o.io.Out.Write(o.appendRule(nil, name, demand, faults))
-		_ = o.io.Out.Flush()
+		_ = o.io.Out.Send(o.appendRule(nil, name, demand, faults))
 	})
 
 	if ctx.Err() == nil {
-		_, _ = o.io.Out.Write(o.appendNotes(nil, notes.String()))
-		_ = o.io.Out.Flush()
+		_ = o.io.Out.Send(o.appendNotes(nil, notes.String()))
 	}
 
 	// An interrupt or a failed start also breaks rules, so those come first.
@@ -288,9 +282,8 @@ func (o *testOptions) appendRule(dst []byte, name, demand string, faults []*stra
 		return fmt.Appendf(dst, "ok    %s\n", name)
 	}
 
-	terminal := output.Terminal{Width: o.io.Width, Color: o.io.Color}
-	dst = terminal.Wrap(dst, output.Cell{Text: fmt.Sprintf("FAIL  %s: %s", name, demand), Style: output.Bold})
-	dst = append(dst, '\n')
+	terminal := o.io.Terminal()
+	dst = terminal.Line(dst, output.Bold, fmt.Sprintf("FAIL  %s: %s", name, demand))
 
 	for _, f := range faults {
 		lines := strings.Split(inFlags.Replace(f.Detail), "\n")
@@ -307,10 +300,9 @@ func (o *testOptions) appendRule(dst []byte, name, demand string, faults []*stra
 
 // appendNotes formats the lines that [strategytest.Options.Notes] has got.
 func (o *testOptions) appendNotes(dst []byte, notes string) []byte {
-	terminal := output.Terminal{Width: o.io.Width, Color: o.io.Color}
+	terminal := o.io.Terminal()
 	for line := range strings.Lines(inFlags.Replace(notes)) {
-		dst = terminal.Wrap(dst, output.Cell{Text: output.Clean(strings.TrimSpace(line))})
-		dst = append(dst, '\n')
+		dst = terminal.Line(dst, output.Plain, output.Clean(strings.TrimSpace(line)))
 	}
 	return dst
 }

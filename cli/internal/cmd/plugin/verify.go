@@ -100,16 +100,16 @@ func (o *verifyOptions) verifyInstalled(lock *pluginfile.Lock) error {
 			failed++
 			text = output.Cell{Text: output.Clean(entry.Err.Error()), Style: output.Bold}
 		}
-		grid.Row(output.Cell{Text: entry.Name}, dash(entry.Locked.Version), text)
+		grid.Row(output.Cell{Text: entry.Name}, output.Optional(entry.Locked.Version), text)
 	}
 	if locked == 0 {
 		o.doubts.Checking()
 		o.doubts.Add(`nothing was verified: no plugin is locked; add one with "plugin lock"`)
 	}
 
-	text := o.doubts.AppendHeadline(nil, term(o.io, output.Table))
+	text := o.doubts.AppendHeadline(nil, o.io.Terminal())
 	if locked > 0 {
-		text = grid.Append(text, term(o.io, output.Table))
+		text = grid.Append(text, o.io.Terminal())
 	}
 	if _, err := o.io.Out.Write(text); err != nil {
 		return err
@@ -171,12 +171,13 @@ func (o *verifyOptions) verifyBuilds(lock *pluginfile.Lock) error {
 			failed++
 			text = output.Cell{Text: output.Clean(err.Error()), Style: output.Bold}
 		}
-		grid.Row(dash(nameOf(path)), dash(locked.Version), dash(executable.platform), text)
+		grid.Row(output.Optional(nameOf(path)), output.Optional(locked.Version),
+			output.Optional(executable.platform), text)
 	}
 	o.doubtUnnamed(lock, builds)
 
-	text := o.doubts.AppendHeadline(nil, term(o.io, output.Table))
-	text = grid.Append(text, term(o.io, output.Table))
+	text := o.doubts.AppendHeadline(nil, o.io.Terminal())
+	text = grid.Append(text, o.io.Terminal())
 	if _, err := o.io.Out.Write(text); err != nil {
 		return err
 	}

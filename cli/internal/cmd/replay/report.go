@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"maps"
 	"slices"
 	"time"
 
@@ -11,6 +12,8 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/report"
 	"github.com/assignkit/assignkit/cli/internal/report/page"
 	"github.com/assignkit/assignkit/cli/internal/report/protocols"
+	"github.com/assignkit/assignkit/cli/internal/report/verdict"
+	"github.com/assignkit/assignkit/cli/internal/source"
 	"github.com/assignkit/assignkit/simulation"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -34,7 +37,7 @@ func (o *options) print(r *replayed) error {
 			return err
 		}
 	}
-	if o.format == output.JSON || o.format == output.YAML {
+	if o.format.Structured() {
 		doc, err := r.document(o.doubts.All())
 		if err != nil {
 			return err
@@ -48,7 +51,7 @@ func (o *options) print(r *replayed) error {
 // appendReport formats each strategy's verdict and the totals. -o wide adds the
 // steps, and more totals.
 func (o *options) appendReport(dst []byte, r *replayed) []byte {
-	term := output.Terminal{Width: o.IO.Width, Color: o.IO.Color}
+	term := o.IO.Terminal()
 	wide := o.format == output.Wide
 	names := output.FullNames()
 	if !wide {
@@ -73,23 +76,17 @@ func (o *options) appendReport(dst []byte, r *replayed) []byte {
 
 // members returns every member id in the scenario.
 func members(s *simulation.Scenario) []string {
-	seen := map[string]bool{}
-	var ids []string
-	add := func(list []strategy.Member) {
-		for i := range list {
-			if id := list[i].ID; !seen[id] {
-				seen[id] = true
-				ids = append(ids, id)
-			}
-		}
-	}
-	add(s.Group.Members)
+	joined := slices.Clone(s.Group.Members)
 	for _, e := range s.Events {
-		if c, ok := e.(simulation.Change); ok {
-			add(c.Join)
-		}
+		change, _ := e.(simulation.Change)
+		joined = append(joined, change.Join...)
 	}
-	return ids
+
+	ids := map[string]bool{}
+	for i := range joined {
+		ids[joined[i].ID] = true
+	}
+	return slices.Sorted(maps.Keys(ids))
 }
 
 // writeHTML writes the report requested with --html.
@@ -99,7 +96,7 @@ func (o *options) writeHTML(r *replayed) error {
 		return err
 	}
 	c.Summary = report.SummaryTable(r.results)
-	d := &page.Data{Title: "Replay", Command: o.IO.Command(), Facts: []string{o.Note(r.loaded.Past) + "."}}
+	d := &page.Data{Title: "Replay", Command: o.IO.Command(), Facts: []string{source.PastNote(r.loaded.Past) + "."}}
 	d.Doubts = o.doubts.Shown()
 	if o.Anonymise {
 		d.Command = "" // the command line would reveal file and group names
@@ -109,10 +106,7 @@ func (o *options) writeHTML(r *replayed) error {
 		d.Tables = append(d.Tables, protocols.Table("Rebalance cost by protocol, over the steps after the start",
 			costs))
 	}
-	if err := output.WriteFile(o.html, func(w io.Writer) error { return page.Write(w, d) }); err != nil {
-		return fmt.Errorf("--html: %w", err)
-	}
-	return nil
+	return page.WriteFile(o.html, d)
 }
 
 // A document is the output of -o json. It contains the cost of each step but no
@@ -137,10 +131,10 @@ type facts struct {
 }
 
 type result struct {
-	Strategy string    `json:"strategy"`
-	Steps    []step    `json:"steps"`
-	Total    sums      `json:"total"`
-	Failed   []failure `json:"failed,omitzero"`
+	Strategy string             `json:"strategy"`
+	Steps    []step             `json:"steps"`
+	Total    sums               `json:"total"`
+	Failed   []verdict.Document `json:"failed,omitzero"`
 }
 
 type step struct {
@@ -152,13 +146,6 @@ type step struct {
 	Protocols  []protocols.Cost `json:"protocols,omitempty"`
 }
 
-type failure struct {
-	Step    int    `json:"step"`
-	Event   string `json:"event"`
-	Assert  string `json:"assert"`
-	Problem string `json:"problem"`
-}
-
 func (r *replayed) document(doubts []string) ([]byte, error) {
 	p := r.loaded.Past
 	d := document{Doubts: doubts, Trace: facts{
@@ -166,7 +153,10 @@ func (r *replayed) document(doubts []string) ([]byte, error) {
 		Assignors: p.Assignors,
 	}}
 	for k, of := range r.results {
-		out := result{Strategy: of.Strategy, Steps: make([]step, len(of.Steps)), Total: sum(of), Failed: failures(r.failed[k])}
+		out := result{Strategy: of.Strategy, Steps: make([]step, len(of.Steps)), Total: sum(of)}
+		if r.failed[k] != nil {
+			out.Failed = verdict.Documents(r.failed[k])
+		}
 		for i := range of.Steps {
 			s, moment := &of.Steps[i], p.Moments[i]
 			out.Steps[i] = step{Event: s.Event, Generation: moment.Generation, Time: moment.Time, Metrics: s.Metrics, Rounds: s.Rounds, Protocols: protocols.Documents(r.costs[k], i)}
@@ -174,18 +164,4 @@ func (r *replayed) document(doubts []string) ([]byte, error) {
 		d.Results = append(d.Results, out)
 	}
 	return json.Marshal(d)
-}
-
-// failures converts failed assertions to their JSON form. A nil list, which
-// means that there were no assertions, stays nil.
-func failures(list []simulation.Failure) []failure {
-	if list == nil {
-		return nil
-	}
-	out := make([]failure, len(list))
-	for i := range list {
-		f := &list[i]
-		out[i] = failure{Step: f.Step, Event: f.Event, Assert: f.Source, Problem: f.Problem}
-	}
-	return out
 }

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/assignkit/assignkit/cli/internal/output"
 	"github.com/assignkit/assignkit/cli/internal/report/protocols"
 	"github.com/assignkit/assignkit/cli/internal/report/verdict"
 	"github.com/assignkit/assignkit/cli/internal/source"
@@ -63,7 +62,7 @@ func run(ctx context.Context, o *options) (err error) {
 	}
 
 	replays.verdicts.Settle()
-	if o.format != output.JSON && o.format != output.YAML {
+	if !o.format.Structured() {
 		replays.relabel(list.Labels())
 	}
 	if err := o.print(replays); err != nil {

@@ -3,7 +3,6 @@ package replay
 import (
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/assignkit/assignkit/cli/internal/judge"
@@ -161,13 +160,6 @@ func (c *sumColumn) cell(s, recorded *sums) output.Cell {
 	case more == 0:
 		return output.Cell{Text: cell.Text + " (=)"}
 	}
-	cell.Text += " (" + signed(more) + ")"
+	cell.Text += fmt.Sprintf(" (%+d)", more)
 	return cell
-}
-
-func signed(n int) string {
-	if n > 0 {
-		return "+" + strconv.Itoa(n)
-	}
-	return strconv.Itoa(n)
 }

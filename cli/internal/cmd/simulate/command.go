@@ -318,12 +318,9 @@ func (o *options) addFlags(cmd *cobra.Command) {
 	specs.CompleteFlag(cmd, "strategy", true)
 }
 
-// structured reports whether the output format is JSON or YAML.
-func (o *options) structured() bool { return o.format == output.JSON || o.format == output.YAML }
-
 // check rejects conflicting flags.
 func (o *options) check() error {
-	o.AnyMembers, o.Counts = o.whatIf.asked(), !o.structured()
+	o.AnyMembers, o.Counts = o.whatIf.asked(), !o.format.Structured()
 	switch {
 	case o.Empty == "" && o.whatIf.asked() && o.Trace != "":
 		return cmdutil.Usage("--what-if cannot be used with --trace; use --import %s to start from the end of the "+

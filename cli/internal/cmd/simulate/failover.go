@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"strconv"
 	"strings"
 
@@ -58,7 +57,7 @@ func (o *options) runFailover(ctx context.Context, sim *runner, inputs []source.
 			return err
 		}
 	}
-	if o.format == output.JSON || o.format == output.YAML {
+	if o.format.Structured() {
 		return o.printDocument(sim, "failover", failoverDocuments(all))
 	}
 	return o.printText(sim, o.appendFailover(nil, all))
@@ -156,13 +155,13 @@ func recoveredState(s *protosim.FailoverResult) string {
 }
 
 func (o *options) appendFailover(dst []byte, all []failover) []byte {
-	term := o.term()
+	term := o.IO.Terminal()
 	for i := range all {
 		f := &all[i]
 		if i > 0 {
 			dst = append(dst, '\n')
 		}
-		dst = append(term.Wrap(dst, output.Cell{Text: f.title(), Style: output.Bold}), '\n')
+		dst = term.Line(dst, output.Bold, f.title())
 		g := f.grid(o.format == output.Wide)
 		if i == len(all)-1 || o.format == output.Wide {
 			g.Legend = failoverLegend
@@ -173,8 +172,7 @@ func (o *options) appendFailover(dst []byte, all []failover) []byte {
 		}
 		for _, s := range f.results {
 			dst = append(dst, '\n')
-			dst = append(term.Wrap(dst, output.Cell{Text: "when " + phaseText[s.Phase] + ":", Style: output.Bold}),
-				'\n')
+			dst = term.Line(dst, output.Bold, "when "+phaseText[s.Phase]+":")
 			dst = sequence(s).append(dst, term)
 		}
 	}
@@ -240,10 +238,7 @@ func (o *options) writeFailover(all []failover, sim *runner) error {
 		}
 	}
 
-	if err := output.WriteFile(o.html, func(w io.Writer) error { return page.Write(w, data) }); err != nil {
-		return fmt.Errorf("--html: %w", err)
-	}
-	return nil
+	return page.WriteFile(o.html, data)
 }
 
 // A failoverDocument is a failover in its JSON form.

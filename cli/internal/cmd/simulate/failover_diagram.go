@@ -92,7 +92,7 @@ func (d *diagram) append(dst []byte, term output.Terminal) []byte {
 	for _, name := range d.lanes {
 		fmt.Fprintf(&header, "%-*s", width, output.Fit(output.Clean(name), width-1))
 	}
-	dst = append(term.Wrap(dst, output.Cell{Text: strings.TrimRight(header.String(), " "), Style: output.Title}), '\n')
+	dst = term.Line(dst, output.Title, strings.TrimRight(header.String(), " "))
 
 	for _, row := range d.rows {
 		// A lane's vertical line is at index 4 of its width characters.
@@ -100,15 +100,9 @@ func (d *diagram) append(dst []byte, term output.Terminal) []byte {
 		from, to := row.from*width+4, row.to*width+4
 		switch {
 		case from < to:
-			for i := from + 1; i < to; i++ {
-				line[i] = '-'
-			}
-			line[to-1] = '>'
+			copy(line[from+1:], []rune(strings.Repeat("-", to-from-2)+">"))
 		case from > to:
-			for i := to + 1; i < from; i++ {
-				line[i] = '-'
-			}
-			line[to+1] = '<'
+			copy(line[to+1:], []rune("<"+strings.Repeat("-", from-to-2)))
 		default:
 			line[from] = '*'
 		}

@@ -2,7 +2,6 @@ package simulate
 
 import (
 	"fmt"
-	"io"
 	"slices"
 	"strings"
 
@@ -64,10 +63,7 @@ func (o *options) writeHTML(r *runner) error {
 	d.Advice = report.PageAdvice(r.advice)
 	d.Facts = slices.Concat(d.Facts, r.htmlReport.facts, r.notes)
 	r.htmlReport.deploys.AddTo(d)
-	if err := output.WriteFile(o.html, func(w io.Writer) error { return page.Write(w, d) }); err != nil {
-		return fmt.Errorf("--html: %w", err)
-	}
-	return nil
+	return page.WriteFile(o.html, d)
 }
 
 // assertionSentences gives the verdict of the assertions on each checked result.

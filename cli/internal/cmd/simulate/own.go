@@ -74,7 +74,7 @@ func (o *options) previewOwn(ctx context.Context, sim *runner, input *source.Cas
 	isBalanced := sim.group.Loads != nil && sim.group.Loads.Balanced
 	sim.advises = !model.own.MayBeSticky && (!isBalanced || !o.GuessesJoiners(&input.Scenario.Group))
 
-	if o.structured() {
+	if o.format.Structured() {
 		if sim.checkSize([]source.Case{*input}) != nil {
 			sim.strategies = sim.strategies[:1]
 			sim.doubts.Add("the group's own strategy is left out: the result would be too large")
@@ -143,7 +143,7 @@ func accuracyNote(own *candidate, s *source.Case) string {
 func (o *options) prepareReal(ctx context.Context, r *runner, s *source.Case) error {
 	r.counts, o.clients = o.Weights == "", s.Origin.Clients
 	weighted := slices.ContainsFunc(s.Scenario.Group.Topics, func(t strategy.Topic) bool { return t.Weights != nil })
-	if r.counts && weighted && !o.structured() && len(s.Scenario.Assertions) > 0 {
+	if r.counts && weighted && !o.format.Structured() && len(s.Scenario.Assertions) > 0 {
 		r.note("In assertions, loads such as max, min and skew are lags, not the partition counts " +
 			"of the table. To assert on counts, add --weights none, which also hides the lag from strategies.")
 	}
@@ -158,7 +158,7 @@ func (o *options) prepareReal(ctx context.Context, r *runner, s *source.Case) er
 	for i := range r.strategies {
 		o.tryEdit(ctx, r, &r.strategies[i], s)
 	}
-	if o.structured() { // keep standard output machine-readable
+	if o.format.Structured() { // keep standard output machine-readable
 		for _, note := range r.rejections {
 			o.Say(o.IO.Name + ": " + note)
 		}
@@ -169,7 +169,7 @@ func (o *options) prepareReal(ctx context.Context, r *runner, s *source.Case) er
 // appendNotes writes the notes on a real group below the tables.
 func (r *runner) appendNotes(dst []byte, term output.Terminal) []byte {
 	for _, note := range r.notes {
-		dst = append(term.Wrap(append(dst, '\n'), output.Cell{Text: note}), '\n')
+		dst = term.Line(append(dst, '\n'), output.Plain, note)
 	}
 	return dst
 }
@@ -308,7 +308,7 @@ func (o *options) tryEdit(ctx context.Context, sim *runner, tested *candidate, i
 // appendRejections writes the verdicts of [options.tryEdit].
 func appendRejections(dst []byte, rejections []string, term output.Terminal) []byte {
 	for _, text := range rejections {
-		dst = append(term.Wrap(dst, output.Cell{Text: text, Style: output.Bad}), '\n')
+		dst = term.Line(dst, output.Bad, text)
 	}
 	return dst
 }

@@ -15,7 +15,7 @@ import (
 // their totals, and who gets what. -o wide has each step in place of the totals,
 // and further tables.
 func (o *options) appendReport(dst []byte, c *outcomes) []byte {
-	term := o.term()
+	term := o.IO.Terminal()
 	if c.name != "" {
 		dst = term.Wrap(dst, output.Cell{Text: "case " + output.Clean(c.name), Style: output.Bold})
 		dst = append(dst, "\n\n"...)
@@ -48,7 +48,7 @@ func (o *options) appendReport(dst []byte, c *outcomes) []byte {
 func (c *outcomes) appendSummary(dst []byte, names *output.Names, term output.Terminal) []byte {
 	dst = c.appendVerdict(dst, term)
 	for _, note := range c.notes(names) {
-		dst = append(term.Wrap(dst, output.Cell{Text: note, Style: output.Changed}), '\n')
+		dst = term.Line(dst, output.Changed, note)
 	}
 	return dst
 }
@@ -91,7 +91,7 @@ func (o *options) names(r *simulation.Result, term output.Terminal) *output.Name
 // printText prints a report after the group's description and the doubts, and
 // before the notes and the advice.
 func (o *options) printText(r *runner, tables []byte) error {
-	term := o.term()
+	term := o.IO.Terminal()
 	text := r.group.Append(nil, term)
 	text = o.doubts.AppendHeadline(text, term)
 	text = append(text, tables...)

@@ -1,6 +1,7 @@
 package simulate
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -8,7 +9,6 @@ import (
 
 	"github.com/assignkit/assignkit/cli/internal/clients"
 	"github.com/assignkit/assignkit/cli/internal/cmdutil"
-	"github.com/assignkit/assignkit/cli/internal/output"
 	"github.com/assignkit/assignkit/cli/internal/report/description"
 	"github.com/assignkit/assignkit/cli/internal/report/doubt"
 	"github.com/assignkit/assignkit/cli/internal/report/protocols"
@@ -73,12 +73,7 @@ type candidate struct {
 }
 
 // plain returns the assignor that goes by the members' own IDs.
-func (c *candidate) plain() strategy.Assignor {
-	if c.unplaced != nil {
-		return c.unplaced
-	}
-	return c.Assignor
-}
+func (c *candidate) plain() strategy.Assignor { return cmp.Or(c.unplaced, c.Assignor) }
 
 // checkSize rejects a simulation whose results would take too much memory.
 func (r *runner) checkSize(inputs []source.Case) error {
@@ -146,7 +141,7 @@ func run(ctx context.Context, o *options) (err error) {
 	sim.doubts = &o.doubts
 	sim.verdicts = verdict.Verdicts{Keep: o.junit != "", Doubts: &o.doubts, Subjects: o.subjectsIn(inputs),
 		Note: sim.note}
-	if o.structured() {
+	if o.format.Structured() {
 		sim.say = func(note string) { o.Say(o.IO.Name + ": " + note) }
 	}
 	if err := o.describeGroup(ctx, sim, inputs); err != nil {
@@ -205,7 +200,7 @@ func (o *options) runMode(ctx context.Context, r *runner, inputs []source.Case) 
 // print runs all cases and prints the results. It writes the --junit and --html
 // files first, and prints nothing if that fails.
 func (o *options) print(ctx context.Context, r *runner, inputs []source.Case) error {
-	if o.structured() {
+	if o.format.Structured() {
 		return o.printJSON(ctx, r, inputs)
 	}
 	var text []byte
@@ -253,15 +248,10 @@ func (o *options) runWhatIf(ctx context.Context, r *runner, inputs []source.Case
 		return err
 	}
 	r.noteWhatIf(&inputs[0])
-	if o.structured() {
+	if o.format.Structured() {
 		return o.printDocument(r, "results", list)
 	}
-	text := appendRejections(nil, r.rejections, o.term())
-	text = appendWhatIf(text, forTable(list, r.parsed.Labels()), o.term())
+	text := appendRejections(nil, r.rejections, o.IO.Terminal())
+	text = appendWhatIf(text, forTable(list, r.parsed.Labels()), o.IO.Terminal())
 	return o.printText(r, text)
-}
-
-// term returns the terminal settings for tables.
-func (o *options) term() output.Terminal {
-	return output.Terminal{Width: o.IO.Width, Color: o.IO.Color}
 }

@@ -36,13 +36,12 @@ var totalsColumns = []totalsColumn{
 // its loads after the last. It leaves out the figures that no strategy has.
 func (c *outcomes) totalsGrid() *output.Grid {
 	grid := &output.Grid{Columns: []output.Column{{Title: "STRATEGY"}}}
-	rows := make([][]output.Cell, len(c.results))
-	for i, r := range c.results {
-		rows[i] = []output.Cell{{Text: output.Clean(r.Strategy)}}
+	for _, r := range c.results {
+		grid.Row(output.Cell{Text: output.Clean(r.Strategy)})
 	}
 
 	for _, column := range totalsColumns {
-		texts := make([]string, len(rows))
+		texts := make([]string, len(c.results))
 		for i := range texts {
 			texts[i] = column.cell(c, i)
 		}
@@ -52,13 +51,10 @@ func (c *outcomes) totalsGrid() *output.Grid {
 
 		grid.Columns = append(grid.Columns, output.Column{Above: column.above, Title: column.title, Right: true})
 		for i, text := range texts {
-			rows[i] = append(rows[i], output.Cell{Text: cmp.Or(text, "0")})
+			grid.Rows[i].Cells = append(grid.Rows[i].Cells, output.Cell{Text: cmp.Or(text, "0")})
 		}
 	}
 
-	for _, row := range rows {
-		grid.Row(row...)
-	}
 	return grid
 }
 

@@ -152,10 +152,7 @@ func (o *options) appendUtilisation(dst []byte, results []*simulation.Result, na
 	if len(columns) == 0 {
 		return dst
 	}
-	term := o.term()
-	say := func(text string, style output.Style) {
-		dst = append(term.Wrap(dst, output.Cell{Text: text, Style: style}), '\n')
-	}
+	term := o.IO.Terminal()
 	dst = append(dst, '\n')
 	if o.format == output.Wide {
 		grid, summarised := utilisationGrid(columns, names, o.full)
@@ -165,9 +162,9 @@ func (o *options) appendUtilisation(dst []byte, results []*simulation.Result, na
 		}
 		dst = append(grid.Append(dst, term), '\n')
 	}
-	say(output.MembersNeeded(last.MembersNeeded, len(last.After)), output.Plain)
+	dst = term.Line(dst, output.Plain, output.MembersNeeded(last.MembersNeeded, len(last.After)))
 	if len(last.hot) > 0 {
-		say(output.TooHot(last.hot, o.full), output.Bad)
+		dst = term.Line(dst, output.Bad, output.TooHot(last.hot, o.full))
 	}
 	return dst
 }

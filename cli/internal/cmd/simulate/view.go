@@ -140,7 +140,7 @@ func (v *view) stacked(dst []byte) []byte {
 		if len(v.results) > 1 {
 			heading = output.Clean(r.Strategy) + ", " + heading
 		}
-		dst = append(v.term.Wrap(dst, output.Cell{Text: heading, Style: output.Bold}), '\n')
+		dst = v.term.Line(dst, output.Bold, heading)
 		if v.large() {
 			dst = append(v.loadGrid(k).Append(dst, v.term), '\n')
 		}
@@ -176,16 +176,12 @@ func (t *tables) fit(p output.Terminal) bool {
 	if p.Width == 0 {
 		return true
 	}
-	for _, g := range []*output.Grid{t.loads, t.members, t.partitions} {
-		if g != nil && g.Width() > p.Width {
-			return false
-		}
-	}
-	return true
+	tooWide := func(g *output.Grid) bool { return g != nil && g.Width() > p.Width }
+	return !slices.ContainsFunc([]*output.Grid{t.loads, t.members, t.partitions}, tooWide)
 }
 
 func (t *tables) append(dst []byte, p output.Terminal) []byte {
-	dst = append(p.Wrap(dst, output.Cell{Text: t.title, Style: output.Bold}), '\n')
+	dst = p.Line(dst, output.Bold, t.title)
 	for _, g := range []*output.Grid{t.loads, t.members, t.partitions} {
 		if g != nil {
 			dst = append(g.Append(dst, p), '\n')
@@ -214,13 +210,7 @@ func (v *view) sideBySide() *tables {
 }
 
 // all returns the indexes of all strategies.
-func (v *view) all() []int {
-	ks := make([]int, len(v.results))
-	for k := range ks {
-		ks[k] = k
-	}
-	return ks
-}
+func (v *view) all() []int { return report.Indexes(len(v.results)) }
 
 // memberColumns shows each member's partition counts, with one column per
 // strategy. All strategies have the same members.
@@ -282,7 +272,7 @@ func (v *view) partitionColumns(rows []int) *output.Grid {
 			p := &v.partitions[k][i]
 			cell := v.afterCell(p)
 			if p.moved() {
-				cell = output.Cell{Text: v.nameCell(p.before, 0).Text + " -> " + cell.Text, Style: output.Changed}
+				cell = output.Cell{Text: v.nameCell(p.before).Text + " -> " + cell.Text, Style: output.Changed}
 			}
 			row = append(row, cell)
 		}

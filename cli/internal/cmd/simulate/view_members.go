@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/assignkit/assignkit/cli/internal/output"
+	"github.com/assignkit/assignkit/cli/internal/report"
 	"github.com/assignkit/assignkit/internal/words"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -48,10 +49,7 @@ const shownMembers = 10
 // members that gain and lose the most partitions. ks holds the indexes of the
 // strategies to consider.
 func (v *view) selectMembers(ks ...int) []int {
-	order := make([]int, len(v.members[0]))
-	for i := range order {
-		order[i] = i
-	}
+	order := report.Indexes(len(v.members[0]))
 	if !v.large() {
 		return order
 	}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/assignkit/assignkit/cli/internal/output"
 	"github.com/assignkit/assignkit/cli/internal/report"
+	"github.com/assignkit/assignkit/internal/partitionlist"
 	"github.com/assignkit/assignkit/internal/words"
 	"github.com/assignkit/assignkit/simulation"
 	"github.com/assignkit/assignkit/strategy"
@@ -82,10 +83,8 @@ func moveNote(moves moveTally) string {
 func ownersByName(members map[string][]strategy.TopicPartitions) map[strategy.TopicPartition]string {
 	owners := map[strategy.TopicPartition]string{}
 	for id, list := range members {
-		for _, tp := range list {
-			for _, p := range tp.Partitions {
-				owners[strategy.TopicPartition{Topic: tp.Topic, Partition: p}] = id
-			}
+		for _, p := range partitionlist.Flatten(list) {
+			owners[p] = id
 		}
 	}
 	return owners
@@ -114,7 +113,7 @@ func (v *view) partitionGrid(k int, rows []int) *output.Grid {
 	}}
 	for _, i := range rows {
 		p := &v.partitions[k][i]
-		row := []output.Cell{{Text: p.name}, v.nameCell(p.before, output.Plain), {}, v.afterCell(p), {Text: p.note, Style: output.Changed}}
+		row := []output.Cell{{Text: p.name}, v.nameCell(p.before), {}, v.afterCell(p), {Text: p.note, Style: output.Changed}}
 		if p.moved() {
 			row[1].Style = output.Bad
 			row[2] = output.Cell{Text: "->", Style: output.Changed}
@@ -125,16 +124,16 @@ func (v *view) partitionGrid(k int, rows []int) *output.Grid {
 	return g
 }
 
-func (v *view) nameCell(id string, style output.Style) output.Cell {
+func (v *view) nameCell(id string) output.Cell {
 	if id == "" {
 		return output.Unknown()
 	}
-	return output.Cell{Text: v.names.Show(id), Style: style}
+	return output.Cell{Text: v.names.Show(id)}
 }
 
 // afterCell shows a partition's new owner, or why it has none.
 func (v *view) afterCell(p *partitionRow) output.Cell {
-	c := v.nameCell(p.after, output.Plain)
+	c := v.nameCell(p.after)
 	if p.after == "" && p.reason != "" {
 		c.Text += " (" + p.reason + ")"
 	}

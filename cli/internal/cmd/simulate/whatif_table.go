@@ -1,6 +1,7 @@
 package simulate
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
@@ -34,9 +35,9 @@ func appendWhatIf(dst []byte, list []comparison, term output.Terminal) []byte {
 func appendWhatIfAdvice(dst []byte, list []comparison, term output.Terminal) []byte {
 	var floors []string
 	for _, c := range list {
-		dst = append(term.Wrap(dst, output.Cell{Text: c.summary()}), '\n')
+		dst = term.Line(dst, output.Plain, c.summary())
 		if c.hasLag() {
-			dst = append(term.Wrap(dst, output.Cell{Text: c.lagSummary()}), '\n')
+			dst = term.Line(dst, output.Plain, c.lagSummary())
 		}
 
 		// Strategies share their floor, unless one leaves partitions unread.
@@ -46,7 +47,7 @@ func appendWhatIfAdvice(dst []byte, list []comparison, term output.Terminal) []b
 	}
 
 	for _, advice := range floors {
-		dst = append(term.Wrap(dst, output.Cell{Text: advice, Style: output.Changed}), '\n')
+		dst = term.Line(dst, output.Changed, advice)
 	}
 	return dst
 }
@@ -90,9 +91,9 @@ func whatIfGrid(list []comparison) *output.Grid {
 			result := &list[k].WhatIf[i]
 			row = append(row,
 				output.Cell{Text: output.Number(result.Max)}, output.Cell{Text: output.Number(result.Min)},
-				output.Cell{Text: output.Number(result.Skew)}, badCell(result.Idle))
+				output.Cell{Text: output.Number(result.Skew)}, output.Faults(result.Idle))
 			if showUnassigned {
-				row = append(row, badCell(result.Unassigned-result.Intended))
+				row = append(row, output.Faults(result.Unassigned-result.Intended))
 			}
 			if showOwnMax {
 				row = append(row, output.Cell{Text: output.Number(result.ownMax())})
@@ -105,14 +106,6 @@ func whatIfGrid(list []comparison) *output.Grid {
 		grid.Row(row...)
 	}
 	return grid
-}
-
-func badCell(n int) output.Cell {
-	c := output.Cell{Text: strconv.Itoa(n)}
-	if n > 0 {
-		c.Style = output.Bad
-	}
-	return c
 }
 
 func helpsCell(o *outcome) output.Cell {
@@ -177,13 +170,8 @@ type partitionLag struct {
 // exceeds orders partitions by lag. Names break ties, so that the order of a
 // map cannot.
 func (p partitionLag) exceeds(other partitionLag) bool {
-	switch {
-	case p.Lag != other.Lag:
-		return p.Lag > other.Lag
-	case p.Topic != other.Topic:
-		return p.Topic < other.Topic
-	}
-	return p.Partition < other.Partition
+	return cmp.Or(
+		cmp.Compare(other.Lag, p.Lag), cmp.Compare(p.Topic, other.Topic), cmp.Compare(p.Partition, other.Partition)) < 0
 }
 
 // lagFloor returns the assigned partition with the most lag, if it alone has at

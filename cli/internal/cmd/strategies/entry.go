@@ -1,6 +1,9 @@
 package strategies
 
 import (
+	"cmp"
+	"strings"
+
 	"github.com/assignkit/assignkit/cli/internal/output"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -56,34 +59,20 @@ func appendAll(dst []byte, list []entry, term output.Terminal) []byte {
 	g.Legend = output.Legend{"WIRE NAME": "assignor name that members send to the coordinator"}
 	for i := range list {
 		e := &list[i]
-		g.Row(output.Cell{Text: e.spec()}, output.Cell{Text: dash(e.Wire)}, output.Cell{Text: dash(e.Protocol)}, output.Cell{Text: e.Summary})
+		g.Row(output.Cell{Text: e.spec()}, output.Cell{Text: cmp.Or(e.Wire, "-")}, output.Cell{Text: cmp.Or(e.Protocol, "-")}, output.Cell{Text: e.Summary})
 	}
 	return g.Append(dst, term)
 }
 
 func appendOne(dst []byte, e *entry, term output.Terminal) []byte {
 	facts := output.Grid{Columns: []output.Column{{Title: e.spec()}, {Title: e.Summary, Fold: true}}}
-	facts.Row(output.Cell{Text: "wire name"}, output.Cell{Text: dash(e.Wire)})
-	facts.Row(output.Cell{Text: "protocol"}, output.Cell{Text: dash(e.Protocol)})
+	facts.Row(output.Cell{Text: "wire name"}, output.Cell{Text: cmp.Or(e.Wire, "-")})
+	facts.Row(output.Cell{Text: "protocol"}, output.Cell{Text: cmp.Or(e.Protocol, "-")})
 	dst = append(facts.Append(dst, term), '\n')
 	g := output.Grid{Columns: []output.Column{{Title: "PARAMETER"}, {Title: "VALUE"}, {Title: "DEFAULT"}, {Title: "SUMMARY", Fold: true}}}
 	for _, p := range e.Parameters {
-		value := p.Kind
-		for i, v := range p.Values {
-			if i == 0 {
-				value = v
-			} else {
-				value += "|" + v
-			}
-		}
-		g.Row(output.Cell{Text: p.Name}, output.Cell{Text: value}, output.Cell{Text: dash(p.Default)}, output.Cell{Text: p.Summary})
+		value := cmp.Or(strings.Join(p.Values, "|"), p.Kind)
+		g.Row(output.Cell{Text: p.Name}, output.Cell{Text: value}, output.Cell{Text: cmp.Or(p.Default, "-")}, output.Cell{Text: p.Summary})
 	}
 	return g.Append(dst, term)
-}
-
-func dash(text string) string {
-	if text == "" {
-		return "-"
-	}
-	return text
 }

@@ -92,7 +92,7 @@ func run(opts *options) error {
 	for i, name := range names {
 		list[i] = describe(name)
 	}
-	if opts.format == output.JSON || opts.format == output.YAML {
+	if opts.format.Structured() {
 		doc, err := json.Marshal(map[string]any{"strategies": list})
 		if err != nil {
 			return err
@@ -100,10 +100,7 @@ func run(opts *options) error {
 		return output.Print(opts.io.Out, opts.format, doc)
 	}
 
-	term := output.Terminal{Color: opts.io.Color}
-	if opts.format == output.Table {
-		term.Width = opts.io.Width
-	}
+	term := opts.io.TerminalFor(opts.format)
 	var text []byte
 	if opts.name != "" {
 		text = appendOne(nil, &list[0], term)

@@ -56,12 +56,7 @@ func (l *List) Add(texts ...string) {
 func (l *List) All() []string { return slices.Clone(l.texts) }
 
 // Shown returns the first doubts, and a line that counts the others.
-func (l *List) Shown() []string {
-	if len(l.texts) <= maxShown {
-		return l.All()
-	}
-	return append(l.texts[:maxShown:maxShown], fmt.Sprintf("and %d more", len(l.texts)-maxShown))
-}
+func (l *List) Shown() []string { return words.First(l.All(), maxShown) }
 
 // AppendHeadline writes the lines with which a report for people begins.
 func (l *List) AppendHeadline(dst []byte, term output.Terminal) []byte {

@@ -112,8 +112,7 @@ func Of(
 	}
 
 	if explained.Fate == strategy.FateKept {
-		since := since(result, step, partition)
-		account.Since = &since
+		account.Since = new(since(result, step, partition))
 	}
 	return account, nil
 }
@@ -161,15 +160,10 @@ func nameHint(written string, names []string) string {
 	}
 	slices.SortFunc(names, words.CompareNatural)
 	const listed = 10
-	more := ""
-	if len(names) > listed {
-		more = fmt.Sprintf(" and %d more", len(names)-listed)
-		names = names[:listed]
-	}
 	for i := range names {
 		names[i] = output.Clean(names[i])
 	}
-	return "; available: " + strings.Join(names, ", ") + more
+	return "; available: " + words.List(names, listed)
 }
 
 // since finds the partition's owner at the given step, and returns the step in

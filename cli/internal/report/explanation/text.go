@@ -36,7 +36,7 @@ func (x *Account) Append(dst []byte, view View) []byte {
 		names = output.ShortNames(ids, view.Terminal.Width)
 	}
 	line := func(style output.Style, text string) {
-		dst = append(view.Terminal.Wrap(dst, output.Cell{Text: text, Style: style}), '\n')
+		dst = view.Terminal.Line(dst, style, text)
 	}
 
 	line(output.Bold, names.Within(x.title()))

@@ -59,11 +59,7 @@ func encode(w io.Writer, program string, suites []Suite) error {
 	}
 	e := xml.NewEncoder(w)
 	e.Indent("", "  ")
-	var sum tally
-	for i := range suites {
-		sum.add(&suites[i])
-	}
-	root := element("testsuites", append([]xml.Attr{attr("name", program)}, sum.attrs()...)...)
+	root := element("testsuites", program, suites...)
 	err := e.EncodeToken(root)
 	for i := range suites {
 		if err == nil {
@@ -82,33 +78,22 @@ func encode(w io.Writer, program string, suites []Suite) error {
 	return err
 }
 
-func element(name string, attrs ...xml.Attr) xml.StartElement {
-	return xml.StartElement{Name: xml.Name{Local: name}, Attr: attrs}
+// element returns a start tag with a name and the counts of the suites' cases.
+// JUnit counts a broken case as an error, not a failure.
+func element(tag, name string, suites ...Suite) xml.StartElement {
+	count := map[Outcome]int{}
+	for _, s := range suites {
+		for c := range s.Cases {
+			count[c.Outcome]++
+		}
+	}
+	return xml.StartElement{Name: xml.Name{Local: tag}, Attr: []xml.Attr{
+		attr("name", name), attr("tests", strconv.Itoa(count[Passed]+count[Failed]+count[Broken])),
+		attr("failures", strconv.Itoa(count[Failed])), attr("errors", strconv.Itoa(count[Broken])),
+	}}
 }
 
 func attr(name, value string) xml.Attr { return xml.Attr{Name: xml.Name{Local: name}, Value: value} }
-
-// tally counts cases. JUnit counts a broken case as an error, not a failure.
-type tally struct{ tests, failures, broken int }
-
-func (t *tally) add(s *Suite) {
-	for c := range s.Cases {
-		t.tests++
-		switch c.Outcome {
-		case Failed:
-			t.failures++
-		case Broken:
-			t.broken++
-		}
-	}
-}
-
-func (t *tally) attrs() []xml.Attr {
-	return []xml.Attr{
-		attr("tests", strconv.Itoa(t.tests)), attr("failures", strconv.Itoa(t.failures)),
-		attr("errors", strconv.Itoa(t.broken)),
-	}
-}
 
 // testcase is the XML form of a Case.
 type testcase struct {
@@ -126,9 +111,7 @@ type failureDetail struct {
 }
 
 func (s *Suite) encode(e *xml.Encoder) error {
-	var sum tally
-	sum.add(s)
-	start := element("testsuite", append([]xml.Attr{attr("name", s.Name)}, sum.attrs()...)...)
+	start := element("testsuite", s.Name, *s)
 	if err := e.EncodeToken(start); err != nil {
 		return err
 	}

@@ -174,7 +174,6 @@ func (c *collector) addChanges(out *Step, source *simulation.Step) error {
 	}
 
 	group := table.Group
-	weighted := slices.ContainsFunc(group.Topics, func(t strategy.Topic) bool { return len(t.Weights) > 0 })
 	numbers := make([]int32, len(group.Members))
 	for i := range group.Members {
 		numbers[i] = c.member[group.Members[i].ID]
@@ -198,10 +197,9 @@ func (c *collector) addChanges(out *Step, source *simulation.Step) error {
 		*slot = numbers[owner]
 		load := &loads[*slot]
 		load.Partitions++
-		switch {
-		case weighted && len(topic.Weights) > 0:
+		if len(topic.Weights) > 0 {
 			load.Load += topic.Weights[partition]
-		default:
+		} else {
 			load.Load++
 		}
 	}

@@ -1,6 +1,8 @@
 package page
 
 import (
+	"fmt"
+
 	"github.com/assignkit/assignkit/cli/internal/output"
 )
 
@@ -100,10 +102,5 @@ func drawSequence(sequence *Sequence) sequenceView {
 
 // arrow returns the SVG path of an arrowhead.
 func arrow(x, y, back int) string {
-	d := append([]byte{}, 'M')
-	d = number(d, float64(x))
-	d = number(append(d, ' '), float64(y))
-	d = number(append(d, 'l'), float64(back))
-	d = append(d, " -4v8z"...)
-	return string(d)
+	return fmt.Sprintf("M%d %dl%d -4v8z", x, y, back)
 }

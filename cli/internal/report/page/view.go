@@ -3,6 +3,7 @@ package page
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/assignkit/assignkit/cli/internal/output"
 	"github.com/assignkit/assignkit/internal/group/verdict"
@@ -113,9 +114,7 @@ func build(report *Data) (*pageView, *scriptData, error) {
 		page: &pageView{Title: output.Clean(report.Title)}, data: &scriptData{Cases: []scriptCase{}},
 		budget: newPlan(report), rows: maxTableRows,
 	}
-	if report.Command != "" {
-		out.page.Command = output.Clean(report.Command)
-	}
+	out.page.Command = cleanOptional(report.Command)
 	out.page.open(report)
 
 	// These tables and the cases' summaries share one limit on rows, so those
@@ -231,10 +230,7 @@ func (b *builder) add(c *Case) {
 		b.left++
 		return
 	}
-	v := caseView{ID: len(b.page.Cases), Lead: cleanAll(c.Lead), Notes: cleanAll(c.Notes)}
-	if c.Name != "" {
-		v.Name = output.Clean(c.Name)
-	}
+	v := caseView{ID: len(b.page.Cases), Name: cleanOptional(c.Name), Lead: cleanAll(c.Lead), Notes: cleanAll(c.Notes)}
 	if len(c.Summary.Rows) > 0 {
 		v.Summary = b.table(&c.Summary)
 	}
@@ -255,12 +251,9 @@ func missing(undrawn, left int) string {
 		text = fmt.Sprintf("Charts are omitted for %s to limit the size of the page.", count(undrawn, "further case"))
 	}
 	if left > 0 {
-		if text != "" {
-			text += " "
-		}
-		text += fmt.Sprintf("The page omits %s entirely.", count(left, "further case"))
+		text += fmt.Sprintf(" The page omits %s entirely.", count(left, "further case"))
 	}
-	return text
+	return strings.TrimSpace(text)
 }
 
 // check validates the step counts and the member and partition indexes.
@@ -347,9 +340,7 @@ func (v *caseView) script(c *Case, columns []column) scriptCase {
 	for i := range columns {
 		data.Steps[i] = scriptStep{Name: columns[i].name(), Event: output.Clean(columns[i].event)}
 	}
-	for _, m := range c.Members {
-		data.Owners = append(data.Owners, output.Clean(m))
-	}
+	data.Owners = cleanAll(c.Members)
 	return data
 }
 

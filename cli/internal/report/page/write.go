@@ -6,9 +6,12 @@ import (
 	_ "embed"
 	"encoding/base64"
 	"encoding/json"
+	"fmt"
 	"html/template"
 	"io"
 	"sync"
+
+	"github.com/assignkit/assignkit/cli/internal/output"
 )
 
 var (
@@ -51,4 +54,12 @@ func Write(w io.Writer, d *Data) error {
 		return err
 	}
 	return b.Flush()
+}
+
+// WriteFile writes the page to the file that --html names.
+func WriteFile(path string, d *Data) error {
+	if err := output.WriteFile(path, func(w io.Writer) error { return Write(w, d) }); err != nil {
+		return fmt.Errorf("--html: %w", err)
+	}
+	return nil
 }

@@ -4,6 +4,7 @@ package protocols
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -57,10 +58,7 @@ func (o *Options) AddFlags(cmd *cobra.Command) {
 		"with --protocol: use the seed `N` for random timings, such as when members send heartbeats", o.seed)
 	flags.BoolVar(&o.Crash, "crash", false,
 		"members crash instead of stopping: they do not drain, and under --protocol their sessions time out")
-	_ = cmd.RegisterFlagCompletionFunc("protocol",
-		func(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {
-			return names(), cobra.ShellCompDirectiveNoFileComp
-		})
+	_ = cmd.RegisterFlagCompletionFunc("protocol", cobra.FixedCompletions(names(), cobra.ShellCompDirectiveNoFileComp))
 }
 
 // Check rejects flags and timings that would have no effect. failover is true
@@ -194,10 +192,7 @@ func (o *Options) time(cmd *cobra.Command, text string) error {
 
 		target := timings[key]
 		if target == nil {
-			known := []string{"phases", "retries"}
-			for k := range timings {
-				known = append(known, k)
-			}
+			known := slices.AppendSeq([]string{"phases", "retries"}, maps.Keys(timings))
 			slices.Sort(known)
 			return unknown("timing", key, known)
 		}

@@ -127,11 +127,11 @@ func remarks(dst []byte, c *Costs, sum protosim.Cost, term output.Terminal) []by
 	if sum.GaveUp > 0 {
 		text := fmt.Sprintf("%s: %s gave up and own nothing until the next change", c.Protocol,
 			words.Count(sum.GaveUp, "member"))
-		dst = append(term.Wrap(dst, output.Cell{Text: text, Style: output.Bad}), '\n')
+		dst = term.Line(dst, output.Bad, text)
 	}
 	if sum.Orphaned > 0 {
 		text := fmt.Sprintf("%s: %s without an owner at the end", c.Protocol, words.Count(sum.Orphaned, "partition"))
-		dst = append(term.Wrap(dst, output.Cell{Text: text, Style: output.Bad}), '\n')
+		dst = term.Line(dst, output.Bad, text)
 	}
 	return dst
 }

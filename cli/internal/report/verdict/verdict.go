@@ -227,3 +227,20 @@ func hasSubject(ctx context.Context, scenario *simulation.Scenario, a *simulatio
 func hasPartitions(r *simulation.Result) bool {
 	return slices.ContainsFunc(r.Steps, func(s simulation.Step) bool { return s.Metrics.Partitions > 0 })
 }
+
+// A Document is a failed assertion, as JSON and YAML show it.
+type Document struct {
+	Step    int    `json:"step"`
+	Event   string `json:"event"`
+	Assert  string `json:"assert"`
+	Problem string `json:"problem"`
+}
+
+// Documents converts failures for output. The result is never nil.
+func Documents(failures []simulation.Failure) []Document {
+	list := make([]Document, len(failures))
+	for i, f := range failures {
+		list[i] = Document{Step: f.Step, Event: f.Event, Assert: f.Source, Problem: f.Problem}
+	}
+	return list
+}

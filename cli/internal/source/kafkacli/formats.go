@@ -1,6 +1,7 @@
 package kafkacli
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/assignkit/assignkit/internal/lazy"
@@ -27,10 +28,8 @@ var formats = []format{
 // Is reports whether text has output in one of the formats that [Read] reads.
 // It looks only for typical words, so Read may still refuse the text.
 func Is(text string) bool {
-	for _, f := range formats {
-		if f.detect(text) {
-			return true
-		}
+	if slices.ContainsFunc(formats, func(f format) bool { return f.detect(text) }) {
+		return true
 	}
 	_, line := findRows(text)
 	return line > 0

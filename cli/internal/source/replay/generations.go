@@ -50,9 +50,7 @@ func (g *Generations) Add(file string, r *trace.Rebalance) error {
 	case known, n > g.first && at == g.first && !r.Time.Before(g.list[at].Time), at < n && r.Time.Sub(g.list[n-1].Time) > sameLife:
 		g.first, at = n, n
 	}
-	for i := range r.Asked.Topics {
-		g.partitions += int64(r.Asked.Topics[i].Partitions)
-	}
+	g.partitions += int64(partitionlist.Total(r.Asked.Topics))
 	if g.partitions > simulation.MaxSize {
 		return &SizeError{File: file, Group: r.Group, Generation: r.Generation, What: "partitions", Most: simulation.MaxSize}
 	}

@@ -8,6 +8,7 @@
 package replay
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -163,9 +164,7 @@ func leaders(
 		// If no group is named, a second group is an error. Reading continues
 		// only to list all groups in it.
 		groups[line.Group] = true
-		if wanted == "" {
-			wanted = line.Group
-		}
+		wanted = cmp.Or(wanted, line.Group)
 		if line.Group != wanted || len(groups) > 1 && group == "" {
 			continue
 		}
