@@ -167,10 +167,8 @@ func (m *member) startWatchers(ctx context.Context, watchers *sync.WaitGroup) {
 	watchers.Go(func() { m.loop.WatchNetwork(ctx, m.cfg.CloseTimeout/membership.LeaveShare, m.probeBrokers) })
 	watchers.Go(func() { m.prepareClose(ctx) })
 
-	m.assignors.Attach(ctx, host.Client{
-		Group: m.cfg.Group, Rebalance: m.loop.RejoinIfStable, Connect: m.planner.Connect, Describe: m.planner.Describe,
-	})
 	m.assignors.StartPlugins(ctx)
+	m.assignors.WatchPolicies(ctx)
 
 	if m.cfg.Revision != "" {
 		watchers.Go(func() { m.watchTrial(ctx) })

@@ -180,6 +180,10 @@ func (m *member) wirePlanner() {
 		opts.HandOver = &handover.Timing{After: h.After, Grace: h.Grace}
 	}
 	m.planner = leader.New(opts)
+
+	m.assignors.Attach(host.Client{
+		Group: m.cfg.Group, Rebalance: m.loop.RejoinIfStable, Connect: m.planner.Connect, Describe: m.planner.Describe,
+	})
 }
 
 // wirePartitions creates the table of partition workers, and points the

@@ -187,6 +187,7 @@ func (b *balancer) OnNewClient(cl *kgo.Client) {
 	rebalance, _ := cl.OptValue(kgo.RebalanceTimeout).(time.Duration)
 	member := b.host.Member
 	member.Collector().LimitWait(min(session, rebalance))
-	member.Attach(cl.Context(), c)
+	member.Attach(c)
+	member.WatchPolicies(cl.Context())
 	context.AfterFunc(cl.Context(), member.Stop)
 }

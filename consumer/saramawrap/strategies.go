@@ -113,7 +113,7 @@ func (all *assignors) start(
 		s.IsOwn = isOwn
 	}
 
-	all.hosts.Attach(ctx, host.Client{
+	all.hosts.Attach(host.Client{
 		Group: all.brokers.group, Member: member, Connect: all.brokers.newCluster,
 		Static: all.brokers.instanceID() != nil, Rack: subscriptionRack(all.brokers.client.Config()),
 		Rebalance: func(_ int32, cause rejoin.Cause, reason string) { rebalance(cause, reason) },
@@ -121,6 +121,7 @@ func (all *assignors) start(
 			return all.list[slices.Index(all.hosts.Hosts, h)].Describe(ctx)
 		},
 	})
+	all.hosts.WatchPolicies(ctx)
 	all.hosts.StartPlugins(context.WithoutCancel(ctx))
 	context.AfterFunc(ctx, all.hosts.Stop)
 	return nil

@@ -116,8 +116,8 @@ func (h *Host) AssignorData(topics []string) []byte {
 
 	// Behind a hook that hangs, the result would come too late for this join. A
 	// result that comes after the timeout serves a later join.
-	if hooks := h.Member.hooks; err == nil && !hooks.Hangs() {
-		hooks.Await(hooks.Add("UserData", func() { h.userData(slices.Clone(topics), h.SetAssignorData) }))
+	if err == nil && !h.hooks.Hangs() {
+		h.hooks.Await(h.hooks.Add("UserData", func() { h.userData(slices.Clone(topics), h.SetAssignorData) }))
 	}
 
 	h.joins.mu.Lock()
@@ -155,7 +155,7 @@ func (h *Host) OnAssignment(generation int32, topics map[string][]int32, userDat
 	h.joins.mu.Unlock()
 
 	// Wait, as the hook must precede the application's callbacks.
-	h.Member.hooks.Await(h.Notify(r))
+	h.hooks.Await(h.Notify(r))
 
 	// Only the first assignment can date from before a restart.
 	h.joins.restart.Do(func() { h.checkRestart(r.Generation, subscribed, userData) })

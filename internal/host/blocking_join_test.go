@@ -13,6 +13,7 @@ import (
 	"github.com/assignkit/assignkit/internal/host"
 	"github.com/assignkit/assignkit/internal/testkit/tune"
 	"github.com/assignkit/assignkit/strategies/roundrobin"
+	"github.com/assignkit/assignkit/strategies/sticky"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -23,7 +24,8 @@ func (released) PolicyVersion() (string, time.Time, error) { return "v1", time.T
 
 func TestSubscriptionHasThePolicyVersion(t *testing.T) {
 	h, _ := newHost(released{}, quiet)
-	h.Member.Attach(t.Context(), host.Client{})
+	h.Member.Attach(host.Client{})
+	h.Member.WatchPolicies(t.Context())
 	u, _, err := protocol.DecodeUserData(h.JoinData(host.Joining{}))
 	if err != nil || u.Policy != "v1" {
 		t.Errorf("Policy = %q, %v, want v1", u.Policy, err)
@@ -66,6 +68,23 @@ func TestSlowUserDataCostsNoAssignment(t *testing.T) {
 		if want := []string{"UserData", "OnAssignment", "OnAssignment"}; !slices.Equal(got, want) {
 			t.Errorf("got the calls %q, want %q", got, want)
 		}
+	})
+}
+
+// A member offers two assignors while its group changes from one to the other.
+func TestSlowHookDelaysNoOtherAssignor(t *testing.T) {
+	tune.Bubble(t, func(t *testing.T) {
+		options := quiet
+		options.UserData = []byte("data")
+		m, _ := host.NewBlocking(options, slowSupplier{calls: make(chan string, 10)}, sticky.Assignor{Wire: "other"})
+
+		m.Hosts[0].JoinData(host.Joining{})
+		sent, _, err := protocol.DecodeUserData(m.Hosts[1].JoinData(host.Joining{}))
+
+		if string(sent.Assignor) != "data" {
+			t.Errorf("the other assignor's join has %q, %v, want its data", sent.Assignor, err)
+		}
+		time.Sleep(time.Hour) // lets the slow hook end
 	})
 }
 

@@ -147,7 +147,7 @@ func (h *Host) Notify(r strategy.Received) (done <-chan struct{}) {
 		h.Logger().Warn("decoding the assignment's user data failed", "error", err)
 	}
 
-	return h.Member.hooks.Add("OnAssignment", func() {
+	return h.hooks.Add("OnAssignment", func() {
 		h.Contain("notifying an assignor", func() { describe.Notify(h.Chain, r) })
 	})
 }

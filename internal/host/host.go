@@ -38,6 +38,7 @@ type Host struct {
 	// Cooperative is true if the assignor rebalances cooperatively.
 	Cooperative bool
 
+	hooks    *Queue
 	watch    atomic.Pointer[edit.Watch] // nil without a client
 	starting atomic.Bool                // the plugin that supplies the user data is in its first start
 	memory   round.Memory
@@ -47,12 +48,17 @@ type Host struct {
 }
 
 func newHost(m *Member, chain *describe.Chain) *Host {
-	h := &Host{Member: m, Chain: chain, Format: describe.FormatOf(chain)}
+	h := &Host{Member: m, hooks: m.hooks, Chain: chain, Format: describe.FormatOf(chain)}
 	h.Cooperative = strategy.ProtocolOf(chain) == strategy.ProtocolCooperative
 	h.joins.previous.Generation = strategy.NoGeneration
 
-	// Other clients wrap every assignor's user data in an envelope.
-	h.Format.Raw = h.Format.Raw && m.opts.Native
+	if !m.opts.Native {
+		h.Format.Raw = false // these clients wrap every assignor's user data in an envelope
+
+		// They also ask each assignor separately. In one queue, a slow hook of an
+		// assignor that is only offered would cost the chosen one its user data.
+		h.hooks = &Queue{Timeout: m.hooks.Timeout, Log: m.Logger}
+	}
 	return h
 }
 

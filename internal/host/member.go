@@ -19,10 +19,11 @@ import (
 )
 
 // A Member runs the assignors of one member of a group. It owns a [Host] for
-// each, and the queue of hooks and the collector that those share. It is safe
+// each, their watches and hooks, and the collector that they share. It is safe
 // for concurrent use.
 //
-// A client calls StartPlugins and Attach once. In each rebalance it then calls:
+// A client calls Attach, WatchPolicies and StartPlugins once. In each rebalance
+// it then calls:
 //
 //  1. Joining, when the member begins to join;
 //  2. Leading and [Host.Assign], if the member is the leader;
@@ -35,7 +36,7 @@ type Member struct {
 
 	opts      Options
 	started   time.Time
-	hooks     *Queue
+	hooks     *Queue     // that of all hosts if Options.Native is true
 	collector *Collector // nil without Options.Signals
 	stop      context.CancelFunc
 	working   sync.WaitGroup // tracks the watches and the starts of plugins
@@ -87,10 +88,12 @@ func (m *Member) Host(name string) *Host {
 	return nil
 }
 
-// Attach lets the member measure signals and start rebalances through c. It
-// watches the assignors' policies until ctx ends. A member without a client
-// logs a warning when it needs a rebalance.
-func (m *Member) Attach(ctx context.Context, c Client) {
+// Attach lets the member measure signals and start rebalances through c. A
+// member without a client logs a warning when it needs a rebalance.
+//
+// Attach accepts the present version of each policy without a dry run. So call
+// it before any wait, during which a bad edit could arrive.
+func (m *Member) Attach(c Client) {
 	m.client.Store(&c)
 	for _, h := range m.Hosts {
 		watch := h.NewWatch(m.opts.Timeout)
@@ -98,9 +101,14 @@ func (m *Member) Attach(ctx context.Context, c Client) {
 		if c.Describe != nil {
 			watch.Describe = func(ctx context.Context) (*edit.Description, error) { return c.Describe(ctx, h) }
 		}
-
 		h.watch.Store(watch)
-		m.working.Go(func() { watch.Run(ctx) })
+	}
+}
+
+// WatchPolicies runs the assignors' dry runs until ctx ends. It follows Attach.
+func (m *Member) WatchPolicies(ctx context.Context) {
+	for _, h := range m.Hosts {
+		m.working.Go(func() { h.Watch().Run(ctx) })
 	}
 }
 
@@ -182,8 +190,9 @@ func (m *Member) Policy() *edit.Status {
 // yet finish a rebalance.
 func (m *Member) Stop() { m.stop() }
 
-// Close stops measuring and calling hooks. Call it once the contexts of Attach
-// and StartPlugins have ended. It gives a signal's function grace to return.
+// Close stops measuring and calling hooks. Call it once the contexts of
+// WatchPolicies and StartPlugins have ended. A signal's function has the time
+// grace to return. Only a member with [Options.Native] needs it.
 func (m *Member) Close(grace time.Duration) {
 	m.Stop()
 	m.collector.assigned(nil)

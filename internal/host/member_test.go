@@ -101,9 +101,10 @@ func TestRetriesBackOffAndEnd(t *testing.T) {
 		var calls atomic.Int32
 		broken := assignFunc(func(*strategy.Group) strategy.Assignment { calls.Add(1); panic("no") })
 		h, _ := newHost(strategy.Cooperative(strategy.Fallback(broken, sticky.Assignor{})), quiet)
-		h.Member.Attach(t.Context(), host.Client{Rebalance: func(int32, rejoin.Cause, string) {
+		h.Member.Attach(host.Client{Rebalance: func(int32, rejoin.Cause, string) {
 			t.Error("got a rebalance, want none while the assignor fails")
 		}})
+		h.Member.WatchPolicies(t.Context())
 		assign(t, h)
 		time.Sleep(time.Minute)
 		h.JoinData(host.Joining{}) // simulates the next join, which stops the retries
@@ -120,7 +121,8 @@ func TestRepeatedAssignmentKeepsTheBackoff(t *testing.T) {
 		var calls atomic.Int32
 		broken := assignFunc(func(*strategy.Group) strategy.Assignment { calls.Add(1); panic("no") })
 		h, _ := newHost(broken, quiet)
-		h.Member.Attach(t.Context(), host.Client{})
+		h.Member.Attach(host.Client{})
+		h.Member.WatchPolicies(t.Context())
 
 		h.Member.Assigned(h, assign(t, h))
 		synctest.Sleep(3 * time.Second)
@@ -137,10 +139,11 @@ func TestOnlyTheChosenAssignorsEditIsJudged(t *testing.T) {
 		chosen, other := openRules(t, "chosen"), openRules(t, "other")
 		m, _ := host.NewBlocking(quiet, other, chosen)
 		described := make(chan string, 100)
-		m.Attach(t.Context(), host.Client{Describe: func(_ context.Context, h *host.Host) (*edit.Description, error) {
+		m.Attach(host.Client{Describe: func(_ context.Context, h *host.Host) (*edit.Description, error) {
 			described <- h.Name()
 			return nil, edit.ErrNoGroup
 		}})
+		m.WatchPolicies(t.Context())
 
 		chosen.edit("prefer: 1\n")
 		other.edit("prefer: 1\n")

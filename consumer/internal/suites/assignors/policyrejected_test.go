@@ -5,6 +5,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"github.com/assignkit/assignkit/consumer"
 	"github.com/assignkit/assignkit/internal/testkit/assignortest"
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
@@ -100,6 +102,27 @@ func TestRejectedEditNeverDecides(t *testing.T) {
 			})
 		}
 	}
+}
+
+func TestEditWhileConnectingGetsADryRun(t *testing.T) {
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		g := startPolicyGroup(t, nil)
+		g.restartWith(evenRules)
+		fake := g.cluster.Fake()
+		fake.ControlKey(int16(kmsg.Metadata), func(kmsg.Request) (kmsg.Response, error, bool) {
+			fake.DropControl()
+			fake.SleepControl(func() { time.Sleep(5 * time.Second) })
+			return nil, nil, false
+		})
+
+		g.start(gold)
+		time.Sleep(time.Second)
+		g.edit(typoRules, gold)
+		time.Sleep(time.Minute)
+
+		g.wantShare(gold, 12)
+		g.wantPolicy(gold, policy{loaded: typoRules, decided: evenRules, err: "allow_unread"})
+	})
 }
 
 // The follower first leads when the only eligible member has gone. It must not

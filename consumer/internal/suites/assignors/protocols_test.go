@@ -33,6 +33,7 @@ var (
 			TestEditThatMovesNothingStartsNoRebalance,
 			TestEditThatNeedsLoadReportsAsksForARestart,
 			TestEditWaitsForTheWarmUp,
+			TestEditWhileConnectingGetsADryRun,
 			TestEditWithAllowUnreadAppliesWithoutAWarning,
 			TestFollowersDryRunHasALeaderAndAGeneration,
 			TestGroupWorksIfUserDataNeverReturns,
