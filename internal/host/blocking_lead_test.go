@@ -138,3 +138,21 @@ func TestBrokenPluginIsLoggedBeforeItLeads(t *testing.T) {
 		}
 	})
 }
+
+func TestPluginIsAProblemWhileItStartsOrStalls(t *testing.T) {
+	tune.Bubble(t, func(t *testing.T) {
+		problems := make(chan error, 10)
+		options := quiet
+		options.OnPluginProblem = func(_ string, err error) { problems <- err }
+		h, _ := newHost(brokenPlugin{}, options)
+		ctx, cancel := context.WithCancel(t.Context())
+
+		h.Member.StartPlugins(ctx)
+		first, second := <-problems, <-problems
+		cancel()
+
+		if last := <-problems; !errors.Is(first, host.ErrStarting) || !errors.Is(second, errStart) || last != nil {
+			t.Errorf("got %v, %v and %v, want ErrStarting, the start's error and nil", first, second, last)
+		}
+	})
+}

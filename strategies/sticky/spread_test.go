@@ -3,7 +3,7 @@ package sticky_test
 import (
 	"strings"
 	"testing"
-	"time"
+	"testing/synctest"
 
 	"pgregory.net/rapid"
 
@@ -119,13 +119,16 @@ func TestSpreadKeepsTheContract(t *testing.T) {
 	active := sticky.ClassFunc(func(topic *strategy.Topic) []float64 { return topic.Signals[strategy.SignalActive] })
 	var notes strings.Builder
 
-	strategytest.Options{Patience: time.Minute, Notes: &notes}.Run(t, func() strategy.Assignor {
-		return strategy.Cooperative(strategy.WithSignals(sticky.Assignor{Spread: active}, strategy.SignalActive))
-	})
+	// On real time, a busy machine would add a note that Assign is slow.
+	synctest.Test(t, func(t *testing.T) {
+		err := strategytest.Options{Notes: &notes}.Check(func() strategy.Assignor {
+			return strategy.Cooperative(strategy.WithSignals(sticky.Assignor{Spread: active}, strategy.SignalActive))
+		})
 
-	if notes.Len() > 0 {
-		t.Errorf("got the notes %q, want none", &notes)
-	}
+		if err != nil || notes.Len() > 0 {
+			t.Errorf("got %v and the notes %q, want neither", err, &notes)
+		}
+	})
 }
 
 func TestSpreadRefusesWhatItCannotDo(t *testing.T) {

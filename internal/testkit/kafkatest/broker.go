@@ -2,11 +2,13 @@ package kafkatest
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/rand"
 	"crypto/sha256"
 	"encoding/base64"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -84,14 +86,15 @@ func (b *broker) start(libs string, extra ...string) error {
 	return b.run(java(classPath(libs, extra...), options, "kafka.Kafka", b.path("server.properties")))
 }
 
-// run starts a process. Its output is added to the log.
+// run starts a process. Its output is added to the log, unless the caller
+// has set cmd.Stdout.
 func (b *broker) run(cmd *exec.Cmd) error {
 	log, err := os.OpenFile(b.path("log"), os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o600)
 	if err != nil {
 		return err
 	}
 	defer func() { _ = log.Close() }() // the child has its own descriptor
-	cmd.Stdout, cmd.Stderr = log, log
+	cmd.Stdout, cmd.Stderr = cmp.Or[io.Writer](cmd.Stdout, log), log
 
 	done := make(chan struct{})
 	err = subprocess.StartOnThread(cmd, func() {
