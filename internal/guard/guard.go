@@ -15,7 +15,7 @@ import (
 // ErrExited is the error of code that called runtime.Goexit, as t.FailNow does.
 var ErrExited = errors.New("the function exited its goroutine without returning")
 
-// Recover, when deferred, stores a panic in *err as a [*strategy.PanicError].
+// Recover stores a panic in *err as a [*strategy.PanicError]. Defer it.
 func Recover(err *error) {
 	if v := recover(); v != nil {
 		*err = &strategy.PanicError{Value: v, Stack: debug.Stack()}

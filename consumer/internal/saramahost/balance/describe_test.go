@@ -18,7 +18,8 @@ type refusingClient struct {
 func (c refusingClient) RefreshCoordinator(string) error { return c.err }
 
 func TestFollowerStopsDescribingOnlyIfTheFailureLasts(t *testing.T) {
-	for failure, lasts := range map[error]bool{sarama.ErrGroupAuthorizationFailed: true, sarama.ErrOutOfBrokers: false} {
+	failures := map[error]bool{sarama.ErrGroupAuthorizationFailed: true, sarama.ErrOutOfBrokers: false}
+	for failure, lasts := range failures {
 		s := newStrategy(t, rangeNamed("r"), quiet)
 		s.Client = refusingClient{err: failure}
 
