@@ -60,25 +60,28 @@ too_slow_for_race='^TestSeeded(Application|SaramaGroup)?$|^TestSweep$'
 
 stories='^TestNeverWorseThanSarama$'
 
-# stories_race plays the wrapper's stories in one process for each option set and role, because the detector's memory grows
-# with every story. The last processes skip the sets that have run, so a new set is played even if it is not listed here.
-stories_race() {
-	local role set sets='assignors|callbacks|manual_commits|starts_by_offset|starts_by_time|all|attached_assignors'
+# stories_race plays the wrapper's stories in one process for each option set, because the detector's memory grows with
+# every story. The last process skips the sets that have run, so a new set is played even if it is not listed here.
+stories_race() { # ROLE
+	local set sets='assignors|callbacks|manual_commits|starts_by_offset|starts_by_time|all|attached_assignors'
 	sets+='|attached_callbacks|attached_all|cooperative_callbacks|cooperative_manual_commits|cooperative_all'
-	for role in leader follower; do
-		for set in ${sets//|/ }; do
-			racetest -run "$stories/^$set\$/^$role\$" ./consumer/saramawrap
-		done
-		racetest -run "$stories/./^$role\$" -skip "$stories/^($sets)\$" ./consumer/saramawrap
+	long
+	export GOGC=100 # with 400, the largest process comes close to 4 GB
+	for set in ${sets//|/ }; do
+		racetest -run "$stories/^$set\$/^$1\$" ./consumer/saramawrap
 	done
+	racetest -run "$stories/./^$1\$" -skip "$stories/^($sets)\$" ./consumer/saramawrap
 }
+
+# Each role is a job, because the stories of both would take too long for one.
+leader_race() { stories_race leader; }
+follower_race() { stories_race follower; }
 
 # long_race leaves the consumer's suites to suites_race, as both together take over 30 minutes.
 long_race() {
 	local packages
 	long
 	mapfile -t packages < <(go list "${concurrent[@]}" | grep -v '/consumer/internal/suites/')
-	stories_race
 	racetest -run 'TestLimits|TestCheck|TestCloses' ./strategy/strategytest
 	racetest -timeout 30m -p 3 -skip "$too_slow_for_race|$stories" "${packages[@]}" \
 		./cli/internal/{cmd,report,input,output}/... ./cli/internal/cluster/listoffsets ./simulation ./strategies/standard ./examples/tested

@@ -20,7 +20,7 @@ jobs:
         job: >-
           ${{ fromJSON(
             github.event.schedule == '17 1 * * *' && '["e2e", "brokers", "clients", "integrations", "release"]' ||
-            github.event.schedule == '17 3 * * 1' && '["long", "sweep", "long-race", "suites-race", "search", "newest", "kubernetes", "bounds"]' ||
+            github.event.schedule == '17 3 * * 1' && '["long", "sweep", "long-race", "suites-race", "leader-race", "follower-race", "search", "newest", "kubernetes", "bounds"]' ||
             '["check"]') }}
     runs-on: ubuntu-latest
     timeout-minutes: 60 # with empty caches
