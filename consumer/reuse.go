@@ -3,8 +3,8 @@ package consumer
 import "errors"
 
 // [Config.ReuseMessages] reuses the bytes of records, in package fetch. A
-// Message itself is never reused: a pointer that the application has kept would
-// then be that of another record, and no call could tell the two apart.
+// Message itself is never reused. If it were, a pointer that the application
+// has kept would point to another record, and no call could tell the two apart.
 
 var (
 	errReuseNeedsRun = errors.New("consumer: Config.ReuseMessages works only with Run and RunBatches, not with Poll")

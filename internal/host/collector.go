@@ -15,12 +15,6 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A round is one JoinGroup and SyncGroup; a cooperative rebalance takes
-// several. A dry run calls the assignor on the stable group, to see whether new
-// signal values would move partitions. Custom signals are those that the
-// application measures. Load signals come from the reports in which members
-// time their handlers; see package workload.
-
 // longestMeasurement is how long a source may take, unless Timeout is longer.
 const longestMeasurement = 10 * time.Second
 

@@ -12,10 +12,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A round is one JoinGroup and SyncGroup; a cooperative rebalance takes
-// several. A scope lists the signals, topics and members to measure.
-// Measurements run on one goroutine of the [Collector], and are numbered as
-// they begin.
+// Measurements run on one goroutine of the [Collector], and are numbered in the
+// order in which they begin.
 
 // A MissingSignal describes a signal that was not measured in time for an
 // assignment. It has the same fields as consumer.SignalMissing.

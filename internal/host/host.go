@@ -1,17 +1,3 @@
-// Package host runs the assignors of one member of a live group. The consumer,
-// the wrapper, franzbalancer and assignctl serve all use a [Member], and add
-// only what their Kafka client needs.
-//
-// A member has a [Host] for each assignor, which starts its plugins, calls its
-// hooks, and turns a JoinGroup response into assignments. The hosts share a
-// [Collector] of signals. The subpackages have the details:
-//
-//   - describe finds out what an assignor consists of;
-//   - round decides one round of a rebalance;
-//   - edit runs the assignor between rebalances;
-//   - signals stores measurements, and decides when they justify a rebalance;
-//   - preview plays the members' part in a simulation;
-//   - diagnose finds what an assignor lacks.
 package host
 
 import (

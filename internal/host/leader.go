@@ -20,11 +20,6 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A round is one JoinGroup and SyncGroup of a rebalance. The policy is the part
-// of an assignor that can be edited, such as a rules file. Between rebalances,
-// an [edit.Watch] makes dry runs: calls of the assignor whose assignment is not
-// sent.
-
 // Decode reads the members' subscriptions, and logs those that are malformed.
 func (h *Host) Decode(members []protocol.JoinMember) *protocol.Join {
 	join := h.Format.DecodeJoin(members)

@@ -6,12 +6,10 @@ import (
 	"slices"
 )
 
-// A partition's reader is the one goroutine that takes its batches. Buffer
-// space stays charged to the partition while records are queued, and while the
-// reader holds them (p.held). A partition without room is full, and in no
-// request. It is also starved if only the limit for all partitions stops it.
-// Fetcher.route checks its room again, and then resumes fetching.
-
+// Buffer space stays charged to a partition while its records are queued, and
+// while its reader holds them (p.held). Fetcher.route checks the room of a full
+// or starved partition again, and then resumes fetching.
+//
 // Three quarters of Config.Buffer go to whichever partitions prefetch first.
 // The rest is divided among all partitions, so that partitions with blocked
 // handlers cannot starve the others. Each partition gets one share for fetched

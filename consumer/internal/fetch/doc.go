@@ -8,16 +8,16 @@
 //   - The offsets loop resolves start offsets and detects log truncation.
 //   - The search loop resolves start times, which can take 30 s in tiered
 //     storage.
-//   - The backlog loop fetches partitions that are new or lagging. The broker
-//     responds immediately.
+//   - The backlog loop fetches partitions that are new or lagging. Its requests
+//     do not wait for new records, so the broker responds immediately.
 //   - The poll loop long-polls partitions that have caught up, in an
-//     incremental fetch session.
+//     incremental fetch session (KIP-227). No other loop has a session.
 //   - The bridge loop briefly polls partitions that caught up during a long
 //     poll, until the next long poll includes them.
 //
 // As a result, a new partition never waits for a long poll. Partitions that are
 // failing or have a full buffer are left out of all requests. Fetcher.route
-// picks the loop for a partition.
+// schedules a partition's next request, and picks the loop for it.
 //
 // A waiting record's age comes from the first timestamp of its record batch, so
 // it can be too high by the time that the batch spans.
@@ -25,6 +25,17 @@
 // One mutex guards the fetcher and its brokers, loops and partitions.
 // Unexported methods expect it to be held, unless they lock it or say
 // otherwise.
+//
+// # Terms
+//
+//   - A partition's position, p.next, is the next offset to fetch.
+//   - A partition's reader is the one goroutine that takes its queued batches.
+//     The reader therefore trails the position.
+//   - A partition is full if it has no room in the buffer. A full partition is
+//     in no request. It is also starved if only the limit for all partitions
+//     stops it.
+//   - A partition's replica, p.replica, is the follower that it reads from. It
+//     is noBroker if the partition reads from the leader.
 //
 // # Buffers and requests
 //

@@ -17,10 +17,8 @@ import (
 	"github.com/assignkit/assignkit/internal/wait"
 )
 
-// Fetcher.route schedules a partition's next request. If the partition has no
-// leader, route lists it in f.leaderless and signals f.lookupDue. p.replica is
-// the follower that a partition reads from, or noBroker if it reads from the
-// leader.
+// This file finds the leaders of partitions. If a partition has no leader,
+// Fetcher.route lists it in f.leaderless and signals f.lookupDue.
 
 // A topicID is a topic's UUID. It is zero with brokers before Kafka 2.8.
 type topicID = [16]byte

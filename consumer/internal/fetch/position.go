@@ -5,10 +5,8 @@ import (
 	"slices"
 )
 
-// A partition's position, p.next, is the next offset to fetch. Its reader is
-// the goroutine that takes the queued records, and so trails the position.
-// p.checked is the leader epoch in which the position was last known to match
-// the leader's log.
+// p.checked is the leader epoch in which the partition's position was last
+// known to match the leader's log.
 
 // An epochStart is the first fetched offset in a leader epoch.
 type epochStart struct {

@@ -9,11 +9,6 @@ import (
 	"github.com/assignkit/assignkit/internal/wait"
 )
 
-// Three request loops fetch from each broker. The backlog loop fetches lagging
-// partitions. The poll loop long-polls those that have caught up, and alone has
-// an incremental fetch session (KIP-227). The bridge loop sends short polls for
-// a partition until the next long poll includes it.
-
 const (
 	firstWithTopicIDs = 13 // the first Fetch version with topic ids
 	// While a long poll is in flight, partitions that it does not include are

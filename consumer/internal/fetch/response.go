@@ -12,14 +12,8 @@ import (
 	"github.com/assignkit/assignkit/internal/kafka/transport"
 )
 
-// Fetcher.route schedules a partition's next request. One that has caught up
-// goes to the poll loop, which long-polls in a fetch session. A lagging one
-// goes to the backlog loop, whose requests do not wait for new records. A
-// request's entry is no longer valid once its partition is rescheduled or
-// closed, and its result is then ignored.
-//
-// p.replica is the follower that a partition reads from, or noBroker if it
-// reads from the leader.
+// A partition's entry in a request is no longer valid once the partition is
+// rescheduled or closed. The result for that entry is then ignored.
 
 const (
 	// burstBytes is how much data for one partition in a response suggests that

@@ -9,14 +9,12 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// An automatic commit is one that the member makes for a worker; the others are
-// the application's. With parallel handlers, records finish out of order. A
-// commit's offset is then the first unfinished record, and its metadata lists
-// the later ones that are finished. t.unordered holds such workers.
+// With parallel handlers, records finish out of order. A commit's offset is
+// then the first unfinished record, and its metadata lists the later records
+// that are finished. t.unordered holds such workers.
 //
-// A stored start is an offset that the member commits for a partition without
-// one, so that all its owners begin at the same place. opts.Guard tracks the
-// other commits, so that no such write overwrites them.
+// opts.Guard tracks all commits other than stored starts, so that storing a
+// start offset never overwrites one of them.
 
 // A Commit is an offset to send to the coordinator.
 type Commit struct {

@@ -1,13 +1,3 @@
-// Package partition reads partitions and hands their records to a [Dispatcher].
-//
-// A [Partition] holds the state that both group members and readers need:
-// progress, pause and seek state, and the fetch. A [Worker] reads one partition
-// for a member, and a [Table] holds all of the member's partitions. The
-// [Watchdog] detects stuck handlers and stalled fetches.
-//
-// Seeks, commits and revocations must agree on a partition's seek epoch, so the
-// Table keeps one entry for each under one lock. It is below packages commit
-// and assignment, as both need it.
 package partition
 
 import (

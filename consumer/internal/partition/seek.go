@@ -9,10 +9,9 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A seek has two steps. Table.reposition raises the partition's seek epoch,
-// which invalidates the messages delivered so far, and sets the worker's
-// target. The seek is then pending, until the worker's goroutine follows it by
-// opening a fetch there. A log truncation raises the epoch too.
+// A seek has two steps. First, Table.reposition raises the partition's seek
+// epoch and sets the worker's target. Then the worker's goroutine follows the
+// seek by opening a fetch at the target.
 
 // A Seeker is a delivered record whose handler seeks.
 type Seeker struct {

@@ -17,10 +17,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A seek is pending while w.target is set, and followed once the worker has
-// opened a fetch there. w.targetEpoch is the seek epoch that the latest seek
-// began. A partition can have only one fetch, so w.lookup is held to open one
-// for a seek.
+// w.targetEpoch is the seek epoch that the latest seek began. A partition can
+// have only one fetch, so whoever opens a fetch for a seek holds w.lookup.
 
 // latestSeek returns the worker's state after its latest seek, or its start.
 func (w *Worker) latestSeek() offsetrule.Seek {

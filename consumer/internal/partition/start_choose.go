@@ -20,10 +20,6 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A partition without a committed offset begins at its default start. The
-// member commits that start with a tag in the metadata, so that later owners
-// use the same one. Such a stored start is not progress of the application.
-
 // PendingInterval is the longest time between requests for a committed offset
 // that is pending in an open transaction.
 const PendingInterval = 500 * time.Millisecond

@@ -10,10 +10,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A partition without a committed offset begins at the start that OnAssign
-// sets, or else at the default start. opts.Starts commits it, so that later
-// owners use the same one. In set, the zero value FromCommitted means that
-// OnAssign has set no start.
+// The parameters named set hold the start offsets that OnAssign has set. The
+// zero value, FromCommitted, means that OnAssign has set none.
 
 // Track begins to track the partitions' positions, so that OnAssign can commit.
 func (t *Table) Track(parts []strategy.TopicPartition, offsets Offsets) {

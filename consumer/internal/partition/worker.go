@@ -14,10 +14,6 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A seek is pending while w.target is set, until the worker's goroutine opens a
-// fetch there. A prefetch is a fetch that the member opened before the
-// partition moved to it, and may begin before the worker's start.
-
 // These errors are the cancellation causes of a worker's Handlers context.
 var (
 	ErrLost      = errors.New("the partition was lost")

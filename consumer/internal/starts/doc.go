@@ -1,8 +1,26 @@
 // Package starts decides where a partition without a committed offset starts.
 //
-// The configured start applies to the partitions that a topic had when the
-// group subscribed. An added partition starts at its first offset. Kafka
-// records neither, so the package keeps these invariants:
+// # Terms
+//
+//   - A start offset, or start for short, is where a partition without a
+//     committed offset begins.
+//   - An original partition is one that its topic had when the group
+//     subscribed. It uses the configured start.
+//   - An added partition appeared after the group subscribed. It starts at its
+//     first offset.
+//   - A topic's baseline is its first added partition, as a member knows it.
+//   - To resolve a start is to turn it into an offset. The partition's owner
+//     does that before it stores the start.
+//   - To store a start is to commit it, so that later owners use the same one.
+//     A stored start is an ordinary commit, with a tag as its metadata.
+//   - An override is a start that the application has set.
+//   - The reader is a partition's own fetch. It looks up the end of the log if
+//     [Options.ReaderFindsEnd] is set.
+//
+// # Invariants
+//
+// Kafka does not record which partitions are original and which were added, so
+// the package keeps these invariants:
 //
 //  1. A member fetches the group's offsets of a topic before it subscribes to
 //     it ([Tracker.Unchecked]). Commits that it finds are thus not those of
@@ -44,6 +62,5 @@
 //
 // Every member looks up every start, and reports what is new. A leader that did
 // so for all would take that knowledge with it when it dies. The leader only
-// relays each topic's lowest baseline, which is its first added partition as a
-// member knows it.
+// relays each topic's lowest baseline.
 package starts

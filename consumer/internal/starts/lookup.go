@@ -19,11 +19,6 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A start is where a partition without a committed offset begins. An added
-// partition, which appeared after the group subscribed, starts at its first
-// offset. The others use the configured start. Resolving a start turns it into
-// an offset.
-
 // A Start is a position that means the same whenever reading begins.
 type Start struct {
 	callbacks.Start

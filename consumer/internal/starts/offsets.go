@@ -15,11 +15,6 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A start is where a partition without a committed offset begins. It is stored
-// as an ordinary commit, with a tag as its metadata. An added partition
-// appeared after the group subscribed, and starts at its first offset. The
-// others are original. An override is a start that the application has set.
-
 // tagPrefix begins the commit metadata of a stored start. The number of the
 // topic's first added partition follows. Older members write the same text
 // with offset -1, as a marker. The format must stay compatible.

@@ -13,12 +13,6 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A start is where a partition without a committed offset begins. Its owner
-// resolves it to an offset, and stores it as a commit, so that later owners use
-// the same one. An added partition, which appeared after the group subscribed,
-// starts at its first offset. The reader is a partition's own fetch, which
-// looks up the log's end if Options.ReaderFindsEnd is set.
-
 var (
 	errStoring   = errors.New("the coordinator has not stored it yet")
 	errCommitted = errors.New("an offset has just been committed")

@@ -15,11 +15,9 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A start is where a partition without a committed offset begins. To store it
-// is to commit it, so that later owners use the same one. Kafka has no
-// conditional commit, so the guard tracks the application's commits, and
-// refuses a write that could overwrite one. An override is a start that the
-// application has set.
+// Kafka has no conditional commit. So the guard tracks the application's
+// commits, and refuses to store a start offset if that could overwrite one of
+// them.
 
 // Due returns the partitions whose start should be stored, but is not.
 func (t *Tracker) Due(parts []strategy.TopicPartition) []strategy.TopicPartition {

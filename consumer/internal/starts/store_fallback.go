@@ -17,11 +17,10 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A start is where a partition without a committed offset begins. Normally its
-// owner stores it, as a commit. An added partition, which appeared after the
-// group subscribed, starts at its first offset. If that is not stored, a later
-// member may take it for an original partition, and skip records by using the
-// configured start.
+// Normally a partition's owner stores its start offset. This file covers the
+// other cases. If the start offset of an added partition is not stored, a later
+// member may take the partition for an original one. That member would use the
+// configured start, and skip records.
 
 // ownerPatience is how long a start is left to its owner, which stores it
 // within a few round trips unless it has died.

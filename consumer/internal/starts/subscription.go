@@ -13,12 +13,9 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A start is where a partition without a committed offset begins. An added
-// partition, which appeared after the group subscribed, starts at its first
-// offset. An original one uses the configured start. A topic's baseline is its
-// first added partition, as a member knows it. A member guesses if it found
-// commits before it subscribed, and no other member knows better: it then takes
-// all partitions without an offset for added.
+// A member guesses if it found commits before it subscribed, and no other
+// member knows better. It then treats all partitions without an offset as
+// added.
 
 // RefreshTimeout is how long the tracker may delay a join or a metadata
 // refresh.

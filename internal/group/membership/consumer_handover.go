@@ -27,12 +27,6 @@ import (
 // A peer is another member that follows these steps. Peers recognize each other
 // by the prefix and length of their member ids.
 
-// A member's target is the assignment that the broker is moving it to.
-// m.granted has what the broker lets it own now, and m.unreleased what the
-// broker has taken back but heartbeats still list as owned. During a hold, the
-// member keeps processing such partitions, which are then in m.retained.
-// Setting m.urgent makes the next heartbeat due at once.
-
 const (
 	// A classic member's id may have the same prefix, but is longer.
 	peerPrefix = "assignkit-"

@@ -11,12 +11,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// m.granted has the partitions that the broker lets the member own.
-// m.unreleased has those that the broker has taken back, and that heartbeats
-// list as owned until they are revoked and committed. The first heartbeat
-// without them releases them. m.acked is the state in the last successful
-// heartbeat, and m.unacked says that the broker may have applied a later one.
-// Setting m.urgent makes the next heartbeat due at once.
+// m.acked is the state in the last successful heartbeat. m.unacked says that
+// the broker may have applied a later heartbeat.
 
 const (
 	// conversionPatience is how long a member retries joining a classic group

@@ -7,10 +7,6 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// m.pendingLeave holds a shutdown while the member hands its partitions over,
-// and m.leave from state Leaving on. m.announced has the partitions whose
-// Revoke or Lost has yet to return, and m.lost those of them that get Lost.
-
 // beginLastHandOver starts the hand-over before shutdown by subscribing to no
 // topics. The broker then chooses the next owners while this member is still in
 // the group.

@@ -49,6 +49,22 @@
 // derives the due callbacks and requests from those fields, so a retry needs no
 // code of its own.
 //
+// # Terms
+//
+//   - A lane is one of the member's connections. [Any] is for coordinator
+//     lookups. [Group] is for joins, syncs, heartbeats and describe requests.
+//     [Offsets] is for commits and LeaveGroup.
+//   - A rewind is a [Commit] that is stored even if it is lower than the stored
+//     offset.
+//   - A start offset is a Commit that records where a partition without an
+//     offset begins.
+//   - A renewal is a Commit that repeats a stored offset, so that the broker
+//     does not expire it.
+//   - A pending leave is a shutdown that begins with a hand-over, in which the
+//     member stays in the group while its partitions move. m.pendingLeave holds
+//     the shutdown during the hand-over, and m.leave holds it from state
+//     Leaving on.
+//
 // # Partitions
 //
 // The assignment can change while a callback runs, so the member struct keeps
@@ -60,11 +76,14 @@
 //	started    Assign has returned; records are delivered
 //
 // During a hand-over, a partition that leaves m.assigned may stay in
-// m.retained. It leaves m.started before its Revoke or Lost callback begins,
-// and leaves m.announced when that callback returns. So m.started and m.lost
-// are disjoint subsets of m.announced. Only the reconcile method starts
-// callbacks. Set m.callbacks.unsettled after changing any set that the method
-// reads.
+// m.retained, and the member keeps processing it. A partition leaves m.started
+// before its Revoke or Lost callback begins, and leaves m.announced when that
+// callback returns. m.lost has the announced partitions that are due for Lost.
+// So m.started and m.lost are disjoint subsets of m.announced. The name
+// m.announced has nothing to do with the leader's announcement of a hand-over.
+//
+// Only the reconcile method starts callbacks. Set m.callbacks.unsettled after
+// changing any set that the method reads.
 //
 // # Classic protocol
 //
@@ -75,15 +94,27 @@
 //	                  ^-----------------------------------------------'
 //
 // The JoinGroup response sets m.round, which is copied to m.generation when the
-// assignment arrives. Commits wait in between, because the coordinator would
-// reject them. A member that loses its coordinator keeps its partitions in
-// state [Rediscovering]. See handover.go for moves and leaving.go for shutdown.
+// assignment arrives. m.generation is the generation in which the member
+// commits. m.completing is true between the response and the assignment.
+// Commits wait during that time, because the coordinator would reject them. A
+// member that loses its coordinator keeps its partitions in state
+// [Rediscovering]. See handover.go for moves and leaving.go for shutdown.
 //
 // # Consumer protocol
 //
 // There are no rounds. Heartbeat responses grant partitions. The member lists a
 // partition as owned until it has revoked and committed it, and only then does
-// the broker reassign it. See consumer_handover.go for moves.
+// the broker reassign it. See consumer_handover.go for moves. The code uses
+// these terms:
+//
+//   - A member's target is the assignment that the broker is moving it to.
+//   - m.granted has the partitions that the broker lets the member own now.
+//   - m.unreleased has the partitions that the broker has taken back, but that
+//     heartbeats still list as owned. The first heartbeat without them releases
+//     them.
+//   - During a hold, the member keeps processing unreleased partitions, which
+//     are then in m.retained.
+//   - Setting m.urgent makes the next heartbeat due at once.
 //
 // Heartbeats and describe requests share a connection. Each response is then
 // newer than the one before, and the broker's throttling slows both. A
@@ -94,8 +125,9 @@
 //
 // A disconnected member must stop before the group reassigns its partitions. So
 // it counts the session from when it sent its last successful heartbeat, not
-// from the response. The session is suspended while a join or sync waits.
-// See session.go for the short session of a member that is stopping.
+// from the response. m.contact holds that time. The session is suspended while
+// a join or sync waits. See session.go for the short session of a member that
+// is stopping.
 //
 // A new member gets no short session. It would need a rebalance to get the
 // ordinary one back, and brokers before Kafka 3.3.2 would keep the short one

@@ -24,10 +24,6 @@ import (
 // A leaving member first reports that it is draining. It then sends LeaveGroup
 // in place of the second join.
 
-// The set m.announced has nothing to do with the leader's announcement. It has
-// each partition from the start of its Assign callback until its Revoke or Lost
-// returns. m.lost is the part of it that is due for Lost.
-
 // An announcedRound is the follow-up rebalance that the leader has announced.
 type announcedRound struct {
 	since Time          // when the leader announced the rebalance, or 0

@@ -10,11 +10,6 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A round is one JoinGroup and SyncGroup exchange. m.round is the generation in
-// the last JoinGroup response, and becomes m.generation when the assignment
-// arrives. m.completing is true in between. m.contact is the time from which
-// the session timeout counts.
-
 // advanceRevoking joins once revocation and its commits have finished, so that
 // the next owners start from the last offsets. A cooperative member joins at
 // m.joinAt at the latest, and lists the unfinished partitions as owned. An

@@ -19,11 +19,6 @@ import (
 // After an interrupted rebalance, the group may be in either generation. The
 // member tries to commit in the old generation, then in the new one.
 
-// m.generation is the generation in which the member commits, and m.round that
-// of the last JoinGroup response. m.completing is true from that response until
-// the assignment. m.announced has the partitions whose Revoke or Lost has yet
-// to return, and m.lost those of them that get Lost.
-
 // advanceLeaving waits for revocation and commits, sends LeaveGroup, and
 // completes the shutdown. After the shutdown deadline, it waits only for
 // callbacks.

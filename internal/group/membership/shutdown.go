@@ -6,11 +6,6 @@ import (
 	"github.com/assignkit/assignkit/internal/group/wire"
 )
 
-// A shutdown may begin with a hand-over, in which the member stays in the group
-// while its partitions move. m.pendingLeave holds the shutdown meanwhile, and
-// m.leave from state Leaving on. m.announced has the partitions whose Revoke or
-// Lost has yet to return, and m.lost those of them that get Lost.
-
 // LeaveShare sets the fraction (1/LeaveShare) of the shutdown timeout that is
 // reserved for leaving the group. The event loop must end callbacks before this
 // last part of [Config.Leave] begins.

@@ -12,10 +12,6 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A round is one JoinGroup and SyncGroup exchange. m.round is the generation in
-// the last JoinGroup response, and becomes m.generation when the assignment
-// arrives. m.completing is true in between.
-
 // An assignedTopic is a topic's metadata as the leader used it to compute the
 // assignment.
 type assignedTopic struct {

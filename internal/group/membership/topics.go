@@ -8,9 +8,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// m.known is the latest metadata. The member's partitions are those in
-// m.assigned, the group's assignment, and those in m.announced, whose Assign
-// callback has begun and whose Revoke or Lost has yet to return.
+// m.known is the latest metadata. In this file, the member's partitions are
+// those in m.assigned and those in m.announced.
 
 // setTopics replaces the subscription, and reports whether it has changed.
 func (m *member) setTopics(in Subscribe) bool {

@@ -1,6 +1,3 @@
-// Package describe finds out what an assignor consists of, through every
-// wrapper and fallback. No host inspects an assignor's type by itself, so
-// wrappers work in any order.
 package describe
 
 import (

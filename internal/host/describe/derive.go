@@ -11,11 +11,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A fallback is a [strategy.FallbackAssignor]: it tries First, then each of
-// Then, and at last a built-in last resort. Fallbacks may be nested. A link is
-// one of the assignors that they try, and its route has its position in each
-// fallback around it. A chain runs c.copies in place of the application's
-// fallbacks, which it must not modify.
+// A chain must not modify the application's fallbacks, so it runs c.copies in
+// their place.
 
 // derive returns a chain with new copies of the fallbacks, which change has
 // edited.

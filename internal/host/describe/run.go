@@ -12,9 +12,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A fallback is a [strategy.FallbackAssignor]: it tries First, then each of
-// Then, and at last a built-in last resort. One may be hidden inside a wrapper,
-// where only the context reaches it; see [Chain.Context].
+// A fallback may be hidden inside a wrapper, where only the context reaches it;
+// see [Chain.Context].
 
 // A Failure is a failure in one of a chain's fallbacks.
 type Failure struct {

@@ -1,6 +1,26 @@
 // Package edit runs an assignor between rebalances. It gives a changed policy a
 // dry run, and retries a failed assignor.
 //
+// # Terms
+//
+//   - The policy is the part of an assignor that can be edited, such as a rules
+//     file.
+//   - A version of the policy has a part for each of its sources, such as a
+//     rules file or a plugin.
+//   - A part can be pinned if its old version stays usable after an edit.
+//   - A part is forced if rounds use it without a verdict, because no accepted
+//     version of it is left.
+//   - A part's link is the place of its assignor in the chain: 0 for the first
+//     assignor, and more for a fallback.
+//   - A dry run is a call of the assignor on the current group, whose
+//     assignment is not sent.
+//   - A dry run's lead is the assignment in effect, if this member has computed
+//     it. Otherwise the lead is nil.
+//   - Three versions have names, which are those of their fields in w.edits.
+//     The seen version is the latest one. The accepted version is the one that
+//     rounds use. The decided version made or confirmed the assignment in
+//     effect.
+//
 // # Edits and dry runs
 //
 // A [strategy.Versioned] policy can be edited while the group runs. A bad edit
@@ -8,8 +28,7 @@
 // member's [Watch] holds two versions: the latest one, and the accepted one,
 // which rounds use. Of any other policy it has only the latest.
 //
-// An edit is accepted once it passes a dry run: a call of the assignor on the
-// current group, whose assignment is not sent. It is rejected if the assignor
+// An edit is accepted once it passes a dry run. It is rejected if the assignor
 // fails, or if it unintentionally leaves a partition unread that the accepted
 // version reads. A rollback, which restores the version accepted before, may
 // leave any unread. A fallback's rules get their own dry run, and are accepted

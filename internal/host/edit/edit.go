@@ -14,15 +14,6 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A version has a part for each source of the policy, such as a rules file or a
-// plugin. A part can be pinned if its old version stays usable after an edit.
-// Rounds use the accepted version, and an edit is accepted once it passes a dry
-// run, whose assignment is not sent.
-//
-// A dry run's lead is the assignment in effect if this member has computed it,
-// and otherwise nil. Its field decided names the version that made or confirmed
-// that assignment.
-
 // roundPatience is how long a round waits for the dry run of an edit.
 const roundPatience = 5 * time.Second
 

@@ -9,10 +9,6 @@ import (
 	"github.com/assignkit/assignkit/internal/host/round"
 )
 
-// A version has a part for each source of the policy, such as a rules file or a
-// plugin. A part can be pinned if its old version stays usable after an edit. A
-// dry run calls the assignor without sending its assignment.
-
 // dryRunInterval is the time between dry runs of one version. A dry run may
 // fail by accident, and a request for a rebalance may get lost.
 const dryRunInterval = 10 * time.Second

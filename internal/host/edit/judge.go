@@ -15,12 +15,6 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A version has a part for each source of the policy, such as a rules file or a
-// plugin. A part can be pinned if its old version stays usable after an edit. A
-// part is forced if rounds use it without a verdict, as no accepted version of
-// it is left. Its link is its assignor's place in the chain: 0 for the first,
-// and more for a fallback.
-
 // judge gives each changed or forced part of a version its own dry run on r's
 // group, and returns the rejections. Each part runs without the edits that were
 // rejected before it, so that it is not blamed for them. judge also returns the

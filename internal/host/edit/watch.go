@@ -16,12 +16,6 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// The policy is the part of an assignor that can be edited, such as a rules
-// file. A dry run calls the assignor without sending its assignment. w.edits
-// has three versions of the policy: seen is the latest, accepted is for rounds
-// to use, and decided made or confirmed the assignment in effect. The accepted
-// one can be pinned if it stays usable after an edit.
-
 // watchInterval is the time between two looks at a policy's version.
 const watchInterval = 500 * time.Millisecond
 

@@ -15,9 +15,8 @@ import (
 )
 
 // In a hand-over, the leader withholds a moving partition until its owner has
-// revoked it, and announces the move in hints: fields of the assignments' user
-// data. The next owner then reports in its join that it expects the partition.
-// The scenario is the user's description of the simulated group.
+// revoked it, and announces the move in hints. The next owner then reports in
+// its join that it expects the partition.
 
 // An Exchange is the JoinGroup and SyncGroup of one round, for members that use
 // hand-over. It encodes only what the scenario does not state: user data and

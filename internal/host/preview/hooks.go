@@ -18,10 +18,6 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A scenario is the user's description of a simulated group. Its members may be
-// recorded from a live group, with the user data that they sent. A doubt is a
-// remark in a preview's report that its result may not hold in a live group.
-
 // Hooks runs an assignor's UserData and OnAssignment hooks for the members of
 // one simulated group. It is not safe for concurrent use.
 //

@@ -11,10 +11,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// An assignor declares the signals, such as lag, that it reads. A live leader
-// measures no others, but a simulated group may have them. A probe runs the
-// assignor on variants of a group, to see which inputs change its result. A
-// state is the group at one step of a simulation.
+// An assignor declares the signals that it reads, such as lag. A live leader
+// measures no other signals, but a simulated group may have them.
 
 // A Survey retains states for [Undeclared] until they have maxSurveyed members
 // and partitions in all. It may retain minSurveyed states of any size.

@@ -11,11 +11,10 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A policy here is a [handover.Policy]: what a hand-over must respect of an
-// assignor. Its units are sets of partitions that must have one owner. Its
-// constraints say which members are eligible for a partition, and for how many.
-// They must hold even while a move is postponed, or a partition has a temporary
-// owner.
+// In this file, a policy is a [handover.Policy], and not the editable part of
+// an assignor. It holds what a hand-over must respect: the assignor's units and
+// constraints. They must hold even while a move is postponed, or while a
+// partition has a temporary owner.
 
 const (
 	// askTime is the usual limit on a [question].

@@ -14,10 +14,6 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A partition's destination is its owner once the moves are complete. Until its
-// present owner has revoked it, it is withheld. A decision's Failures are those
-// of the assignors that were tried before the one that decided.
-
 // A Memory carries a leader's assignment from one round of a cooperative
 // rebalance to the next. An assignor that never repeats itself would otherwise
 // move partitions for ever. The zero value is ready, and it is safe for

@@ -1,5 +1,3 @@
-// Package round computes a leader's assignment for one round of a rebalance.
-// Live hosts, previews and dry runs all use it.
 package round
 
 import (
@@ -17,16 +15,6 @@ import (
 	"github.com/assignkit/assignkit/internal/host/describe"
 	"github.com/assignkit/assignkit/strategy"
 )
-
-// A chain is an assignor with its fallbacks; if all fail, a built-in last
-// resort assigns. The policy is the part of it that can be edited, such as a
-// rules file. A unit is a set of partitions that must have one owner.
-//
-// A moving partition is withheld until its owner has revoked it. Hints in the
-// assignments' user data announce the move, so that the next owner expects the
-// partition and can prepare. A move may also be postponed until that member is
-// ready. In a deploy, members report their application's revision; see package
-// succession.
 
 // A Round is the leader's work between one JoinGroup and its SyncGroup. Every
 // host and simulation calls [Round.Decide], and [Round.Arrange] if it sends

@@ -9,10 +9,6 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A unit is a set of partitions that must have one owner, as for a stream join.
-// A moving partition is withheld, for its next owner, until its present one has
-// revoked it.
-
 // keepUnits changes d so that no member gets part of a unit while another part
 // is withheld for it. The unit's old and new owners would otherwise read it at
 // the same time. [strategy.Cooperative] sees to that, but an assignor that
