@@ -39,7 +39,7 @@ type Result struct {
 // A Step is the outcome of one event.
 type Step struct {
 	Event string  `json:"event"` // such as "start" or "leave pod-3; join pod-7~2"
-	At    float64 `json:"at"`    // seconds from the start, or 0 if unknown
+	At    float64 `json:"at"`    // seconds since the first step, or 0 if unknown
 	// By names the assignor that handled the step. It is empty if the assignor
 	// being measured handled the step.
 	By string `json:"by,omitempty"`

@@ -25,9 +25,9 @@ type Workload struct {
 type Sequence struct {
 	Scenario *simulation.Scenario
 
-	// At holds the time of each event, measured from the start, in
-	// non-decreasing order. It is nil if the times are unknown. It must be nil
-	// if any event has several steps.
+	// At holds the time of each event, measured from the beginning of the
+	// sequence, in non-decreasing order. It is nil if the times are unknown. It
+	// must be nil if any event has several steps.
 	At []time.Duration
 
 	// Other returns an assignor to use for g instead of the measured assignor.

@@ -64,8 +64,8 @@ func checkDescription(labels map[string]string, capacity int32) error {
 // wait forever if another client leads the group. With [GroupProtocolConsumer]
 // the member drains by subscribing to nothing, which works with any assignor.
 //
-// Drain fails with [ErrSticky] if an assignor's wire format cannot mark a
-// member as draining. It fails with [ErrUndrained] if [Consumer.SetCapacity]
+// Drain fails with [ErrSticky] if an assignor's wire format cannot say that a
+// member is draining. It fails with [ErrUndrained] if [Consumer.SetCapacity]
 // cancels the drain. In a handler or callback, Drain would deadlock, so it
 // fails at once. Use SetCapacity(0) there.
 func (c *Consumer) Drain(ctx context.Context) error {

@@ -107,10 +107,10 @@ const generationPoll = 10 * time.Millisecond
 // 1.0. Check it after you have created the producer.
 //
 // TransactionOffsets waits for the assignment during a rebalance, and while the
-// member stores a start, so that the start cannot undo the transaction. It gives
-// up when ctx is done. If a partition is not owned, it returns no offsets and a
-// [*callbacks.CommitError] with [ErrNotOwned]. Outside Run the error is
-// [ErrNotRunning]. Handlers and callbacks may call it.
+// member stores a start offset, so that the start offset cannot undo the
+// transaction. It gives up when ctx is done. If a partition is not owned, it
+// returns no offsets and a [*callbacks.CommitError] with [ErrNotOwned]. Outside
+// Run the error is [ErrNotRunning]. Handlers and callbacks may call it.
 //
 // After the first call, the member no longer commits unchanged offsets to keep
 // them from expiring. Add quiet partitions to a transaction now and then.

@@ -77,7 +77,7 @@ type Config struct {
 	// rebalances cooperatively only if all of its assignors are cooperative;
 	// otherwise it logs a warning. See [strategy.Cooperative]. If an assignor
 	// fails, panics, times out or returns an invalid assignment, a fallback is
-	// used. The default is the cooperative sticky assignor.
+	// used. The default of package consumer is the cooperative sticky assignor.
 	Assignors []strategy.Assignor
 	// AssignTimeout limits how long the leader may take to compute an
 	// assignment. The whole group waits for the assignment, for at most
@@ -199,8 +199,9 @@ type Config struct {
 	// Start is the position at which to begin reading a partition that has no
 	// committed offset. The zero value is the earliest record. If a topic gains
 	// a partition while the group reads the topic, the new partition starts at
-	// its earliest record. The group stores each start as an offset; see
-	// "Stored starts and added partitions" in docs/consume/manage-offsets.md.
+	// its earliest record. The group stores each partition's start offset as a
+	// commit; see "Stored starts and added partitions" in
+	// docs/consume/manage-offsets.md.
 	Start callbacks.Start
 	// OutOfRange says where to resume when the offset to read is not in the
 	// log. The default is the earliest record. With any value, the consumer
@@ -209,9 +210,10 @@ type Config struct {
 	// ReadUncommitted delivers the records of open and aborted transactions
 	// too, as Kafka's isolation.level=read_uncommitted does. By default, only
 	// committed records are read, so a partition ends at its first open
-	// transaction: for FromLatest, for a start by time, and for lag. See
-	// [ErrOpenTransaction]. Package transact refuses the option. With package
-	// saramagroup, Sarama's Consumer.IsolationLevel decides instead.
+	// transaction: for FromLatest, for a start offset that is given as a time,
+	// and for lag. See [ErrOpenTransaction]. Package transact refuses the
+	// option. With package saramagroup, Sarama's Consumer.IsolationLevel
+	// decides instead.
 	ReadUncommitted bool
 
 	// --- Handling records ---
@@ -441,8 +443,10 @@ const (
 
 // CommitMode says whether the consumer or the application commits offsets.
 //
-// Besides the application's progress, a member commits stored starts and
-// renewals; see docs/consume/manage-offsets.md. It follows these rules:
+// Besides the application's progress, a member commits start offsets and
+// renewals. A start offset is where a partition without a commit begins to be
+// read. A renewal repeats a committed offset, so that it does not expire. See
+// docs/consume/manage-offsets.md. The member follows these rules:
 //
 //   - It never writes an offset that could skip a record of a partition that it
 //     does not own.
@@ -465,25 +469,25 @@ const (
 // If the last commit before a revocation takes half of the remaining time, the
 // consumer warns and calls OnRevoke while the commit continues.
 //
-// A start is stored only for a partition without a commit, and
-// [Consumer.Committed] omits the partition until your first one. The first
-// automatic commit removes the start's metadata, even if no record has arrived.
-// A start that cannot be stored counts as a failed commit.
+// A start offset is stored only for a partition without a commit, and
+// [Consumer.Committed] omits the partition until your first commit. The first
+// automatic commit removes the start offset's metadata, even if no record has
+// arrived. A start offset that cannot be stored counts as a failed commit.
 //
-// Each member looks up all starts before it joins, so a record that a handler
-// writes to the group's own topics is not skipped. A partition waits while its
-// lookup fails.
+// Each member looks up all start offsets before it joins, so a record that a
+// handler writes to the group's own topics is not skipped. A partition waits
+// while its lookup fails.
 //
 // A member that starts after a partition was added must learn of that from the
 // running members:
 //
 //   - In a classic group, it does so when it joins. With eager sticky, Sarama's
-//     strategies or a leader of another client, it learns only from starts that
-//     are already stored.
-//   - Under KIP-848, it waits up to 30 s for the others to store the starts. If
-//     a deploy widens a Pattern to an old topic, the others store none, so that
-//     topic waits the full 30 s. A shutdown just after a partition or topic was
-//     added can take 7 s longer.
+//     strategies or a leader of another client, it learns only from start
+//     offsets that are already stored.
+//   - Under KIP-848, it waits up to 30 s for the others to store the start
+//     offsets. If a deploy widens a Pattern to an old topic, the others store
+//     none, so that topic waits the full 30 s. A shutdown just after a
+//     partition or topic was added can take 7 s longer.
 type CommitMode uint8
 
 // Values of [Config.Commits].

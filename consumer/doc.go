@@ -68,8 +68,9 @@
 //
 // With [CommitAuto], an offset is committed once all records before it are
 // processed. A record counts as processed when the handler returns nil, or when
-// the [FailurePolicy] skips or dead-letters it. With Poll, the caller marks
-// records as processed. A crash can therefore repeat records, but loses none.
+// the [FailurePolicy] skips or dead-letters it. With Poll, records count as
+// processed when the caller polls again or calls [Consumer.Processed]. A crash
+// can therefore repeat records, but loses none.
 //
 // While the member owns a partition, the committed offset decreases only after
 // a seek or a log truncation. If a commit fails because of a rebalance or an
@@ -103,7 +104,7 @@
 //	JoinGroup without a member id         RebalanceTimeout
 //
 // A rebalance waits 10 s for metadata, and then uses its cache. A change of
-// ownership waits 2 s for a request that looks up or stores starts. On
+// ownership waits 2 s for a request that looks up or stores start offsets. On
 // REBOOTSTRAP_REQUIRED (KIP-1102), the consumer starts again from
 // [Config.Brokers]. The producer of package transact does not.
 //

@@ -97,9 +97,9 @@ func (f *FailurePolicy) check() error {
 	return nil
 }
 
-// Permanent marks a handler's error as not worth retrying, for example because
-// the record is malformed. [FailurePolicy.DeadLetter] and [FailurePolicy.Then]
-// apply immediately. Permanent returns nil if err is nil.
+// Permanent declares that a handler's error is not worth retrying, for example
+// because the record is malformed. [FailurePolicy.DeadLetter] and
+// [FailurePolicy.Then] apply immediately. Permanent returns nil if err is nil.
 func Permanent(err error) error {
 	if err == nil {
 		return nil

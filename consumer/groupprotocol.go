@@ -105,7 +105,7 @@ var (
 	// [GroupProtocolConsumer].
 	ErrBrokerAssigns = errors.New("with the consumer group protocol the broker assigns the partitions, " +
 		"and members can send it no data")
-	// ErrProtocolUnsupported ends Run when the brokers do not offer
+	// ErrProtocolUnsupported ends Run when the brokers do not support
 	// [GroupProtocolConsumer].
 	ErrProtocolUnsupported = errors.New("consumer: the brokers do not offer the consumer group protocol; it needs " +
 		"Kafka 4.0 or later, with group.version 1 and \"consumer\" in group.coordinator.rebalance.protocols")

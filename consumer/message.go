@@ -12,9 +12,10 @@ import (
 )
 
 // A Handler processes one record. It runs on the goroutine of the record's
-// partition, in offset order. Returning nil marks the record as processed. The
-// [FailurePolicy] decides what happens after an error or a panic. With
-// [Config.Workers], calls for one partition run concurrently; see [Parallel].
+// partition, in offset order. If it returns nil, the record counts as
+// processed. The [FailurePolicy] decides what happens after an error or a
+// panic. With [Config.Workers], calls for one partition run concurrently; see
+// [Parallel].
 //
 // The context ends when the partition is lost, when a revocation exceeds
 // RevokeTimeout, or when Run's context ends. If the handler then returns an

@@ -244,7 +244,7 @@ type TopicFound struct {
 }
 
 // TopicsMatched lists the topics that [Config.Pattern] selects. It is reported
-// once at the start, even if no topic matches, and again after each change. A
+// once at startup, even if no topic matches, and again after each change. A
 // member without topics stays in its group and waits. The lists are sorted.
 type TopicsMatched struct{ Topics, Added, Removed []string }
 

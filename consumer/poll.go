@@ -31,10 +31,10 @@ import (
 //
 // # Held records
 //
-// You hold the returned records until the next Poll, which marks them as
-// processed. [Consumer.Processed] does the same without polling, and
-// [Consumer.GiveBack] marks them as not processed. [CommitAuto] commits processed
-// records. [FailurePolicy] does not apply.
+// You hold the returned records until the next Poll, and they then count as
+// processed. [Consumer.Processed] has the same effect without polling.
+// [Consumer.GiveBack] declares that they are not processed. [CommitAuto]
+// commits processed records. [FailurePolicy] does not apply.
 //
 // A revocation waits until you no longer hold the partition's records, for at
 // most RevokeTimeout. After that the consumer reports [PollerSlow] and the
@@ -69,13 +69,13 @@ func (c *Consumer) Poll(ctx context.Context, most int) ([]*Batch, error) {
 	return p.poll(ctx, most)
 }
 
-// Processed marks the records of the last Poll as processed, as the next Poll
-// would. It does nothing if no records are held or a Poll is running.
+// Processed declares that the records of the last Poll are processed, as the
+// next Poll would. It does nothing if no records are held or a Poll is running.
 func (c *Consumer) Processed() { c.release(true) }
 
-// GiveBack marks the records of the last Poll as not processed. The next Poll
-// returns them again. If their partition moves first, its next owner gets them.
-// GiveBack does nothing if no records are held or a Poll is running.
+// GiveBack declares that the records of the last Poll are not processed. The
+// next Poll returns them again. If their partition moves first, its next owner
+// gets them. GiveBack does nothing if no records are held or a Poll is running.
 func (c *Consumer) GiveBack() { c.release(false) }
 
 func (c *Consumer) release(processed bool) {

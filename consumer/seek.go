@@ -125,7 +125,7 @@ func (m *member) seek(p strategy.TopicPartition, to callbacks.Start, by *partiti
 // Position returns the offset of the next record to deliver. This offset is
 // past any records in flight. For the offset after the processed records, see
 // [PartitionStats]. Position returns -1 before reading has begun, and while the
-// consumer looks up the offset for a start position or a seek.
+// consumer looks up the start offset or the offset for a seek.
 //
 // In OnRevoke, it also works for the revoked partitions. If the partition is not
 // owned, the error is a [*callbacks.PartitionError] with [ErrNotOwned].

@@ -95,7 +95,7 @@ type PartitionStats struct {
 // The lag is an upper bound on the number of waiting records, because
 // compaction and aborted transactions leave offsets without records. A
 // partition with nothing left to read has a lag of 0. The lag excludes
-// everything from the start of the first open transaction, unless
+// everything from the first offset of the first open transaction, unless
 // [Config.ReadUncommitted] is set.
 func (p *PartitionStats) Lag() (offsets int64, known bool) {
 	if p.Position < 0 || p.End < 0 {

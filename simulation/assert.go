@@ -126,9 +126,9 @@ func (f *Failure) String() string {
 	return fmt.Sprintf("step %d (%s): %s %s", f.Step, oneLine(f.Event), words.Clip(f.Source, maxSource), text)
 }
 
-// Assert checks the assertions after every step, including the start. It
-// returns the failures ordered by step, then by assertion. It does not modify
-// its arguments, and is safe for concurrent use.
+// Assert checks the assertions after every step, including the first one, which
+// is named "start". It returns the failures ordered by step, then by assertion.
+// It does not modify its arguments, and is safe for concurrent use.
 //
 // Each doubt is a line that says what the assertions could not know, such as an
 // unknown lag or a member that no step has.

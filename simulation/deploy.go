@@ -45,8 +45,8 @@ type RevisionMoves struct {
 type DeployOptions struct {
 	// Whole treats all events together as one deploy.
 	Whole bool
-	// At holds the time of each step after the start, in non-decreasing order.
-	// Without it, no member's wait ends before the deploy does.
+	// At holds the time of each step after the first one, in non-decreasing
+	// order. Without it, no member's wait ends before the deploy does.
 	At []time.Duration
 	// CloseTimeout limits the members' waits as in the consumer. The default is
 	// 30 s.

@@ -22,7 +22,7 @@ type Measured struct {
 // Numbers holds per-partition values for a topic. The zero value sets none.
 type Numbers struct {
 	// All sets the values of all partitions. If the list is shorter than the
-	// partition count, it repeats. An empty, non-nil list marks the values as
+	// partition count, it repeats. An empty, non-nil list makes the values
 	// unknown.
 	All []float64
 	// Some is used if All is nil. It sets the values of the listed partitions

@@ -38,9 +38,9 @@ type Unassigned struct {
 	// has not been revoked yet. The field is set if that is the only reason for
 	// withholding this partition.
 	With *TopicPartition
-	// Intended says that the policy means to leave the partition unread. Hosts
-	// then do not warn of it, and do not reject an edit of the policy because
-	// of it.
+	// Intended says that the policy means to leave the partition unread. The
+	// client that runs the assignor then does not warn about the partition, and
+	// does not reject an edit of the policy because of it.
 	Intended bool
 }
 

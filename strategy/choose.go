@@ -29,11 +29,11 @@ import (
 // leader then completes the first round's assignment, or at times runs a third
 // round; see "Later rounds" at [Cooperative].
 //
-// If the function panics or returns a member that was not offered, it is still
-// asked about the other partitions. Assign then fails with a [*PartialError],
-// and a fallback assigns only the partitions that the function has failed for.
-// Use [ChooseWithin] for a condition that must hold for those too, or after a
-// timeout.
+// If the function panics or returns a member that is not in [Choice.Members],
+// it is still asked about the other partitions. Assign then fails with a
+// [*PartialError], and a fallback assigns only the partitions that the function
+// has failed for. Use [ChooseWithin] for a condition that must hold for those
+// too, or after a timeout.
 //
 // Wrap the result in [WithSignals] if the function reads a signal such as lag,
 // and in [WithBalance] to have it judged.

@@ -86,8 +86,9 @@ type FallbackAssignor struct {
 // other assignors are adapted to the first one's rebalance protocol by adding
 // or removing the [Cooperative] wrapper.
 //
-// Wrappers may be inside a Fallback or around it. A host sees its failures and
-// the edits of its assignors through any [Wrapper] that passes on its context.
+// Wrappers may be inside a Fallback or around it. The client that runs the
+// assignor sees the Fallback's failures, and the edits of its assignors,
+// through any [Wrapper] that passes on its context.
 //
 // Each assignor gets its own copy of the group, because an assignor that has
 // timed out could still modify the group. Only built-in assignors may share a
@@ -133,7 +134,7 @@ func fallbackIn(a Assignor) *FallbackAssignor {
 	return nil
 }
 
-// forCall returns the copy of f that the caller's host has configured, if any.
+// forCall returns the copy of f that the calling client has configured, if any.
 func (f *FallbackAssignor) forCall(ctx context.Context) *FallbackAssignor {
 	if substitute := call.From(ctx).Substitute; substitute != nil {
 		return substitute(f).(*FallbackAssignor)

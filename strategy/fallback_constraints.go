@@ -41,7 +41,7 @@ func (f *FallbackAssignor) constraintsAfter(
 	rest := *f
 	if _, ok := ctx.Deadline(); !ok {
 		rest.Timeout = max(f.timeout(ctx, 1)-took, leastConstraintsTime)
-		if cause == CauseDeadline { // a host may report an earlier timeout at once
+		if cause == CauseDeadline { // a client may report an earlier timeout at once
 			rest.Timeout = leastConstraintsTime
 		}
 	}

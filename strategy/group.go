@@ -72,7 +72,7 @@ type Member struct {
 	// members. It is 0 if the member sets none, which counts as 1, so call
 	// [Member.Share] for it. The function of [Choose] sees 1 instead.
 	Capacity int32
-	// Draining marks a member that is about to leave. Such a member keeps only
+	// Draining says that the member is about to leave. Such a member keeps only
 	// partitions that no other member can take, and its Capacity is ignored.
 	//
 	// In scenarios and on the wire, capacity 0 means draining. Go needs a

@@ -16,8 +16,9 @@ const (
 	InputWeights     = "partition.weight"
 )
 
-// InputOptional precedes the name of a label, or "signal NAME", that an assignor
-// has a default for. Only a host that can never supply it then warns.
+// InputOptional precedes the name of a label, or "signal NAME", that an
+// assignor has a default for. The client that runs the assignor then warns only
+// if it can never supply that input.
 const InputOptional = "optional "
 
 // InputUser is an optional interface for an [Assignor] that needs inputs, such

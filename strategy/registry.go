@@ -68,8 +68,8 @@ var registered = struct {
 var ErrUnknownStrategy = errors.New("unknown strategy")
 
 // Register makes an assignor available under a name. Call it from an init
-// function or at the start of main. A name consists of lowercase letters and
-// digits, with "-", "_" or "." allowed between them.
+// function or at the beginning of main. A name consists of lowercase letters
+// and digits, with "-", "_" or "." allowed between them.
 //
 // Register panics if the name is malformed or already registered, or if
 // definition.New is nil. It also panics if a parameter is unnamed, is listed

@@ -61,10 +61,10 @@ func SignalsOf(a Assignor) []string { return collectNames[SignalUser](a, SignalU
 // use; see [SignalUser]. The leader measures only the signals that the
 // group's assignor uses. Two partition signals are built in:
 //
-//   - [SignalLag] is the number of offsets from the committed offset to
-//     the end of the log. Without a committed offset, it counts from where the
-//     leader would start. Open transactions count only if the leader reads
-//     uncommitted records.
+//   - [SignalLag] is the number of offsets from the committed offset to the end
+//     of the log. Without a committed offset, it counts from the start offset
+//     that the leader would use. Open transactions count only if the leader
+//     reads uncommitted records.
 //   - [SignalRate] is the number of new offsets per second since the
 //     previous measurement. The first rate counts the records whose timestamps are
 //     within the last Interval.

@@ -275,7 +275,8 @@ func syntaxHint(name string) string {
 		return fmt.Sprintf("; did you mean %q?", "rules:"+name)
 	}
 
-	// Several strategies may have the parameter, and sticky is the default.
+	// Several strategies may have the parameter, so try sticky first: it is the
+	// default of package consumer and of assignctl.
 	candidates := append([]string{"sticky"}, names...)
 	for _, owner := range candidates {
 		definition, _ := Lookup(owner)

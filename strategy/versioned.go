@@ -12,18 +12,19 @@ import "time"
 // an owned partition unread. Any other rebalance uses the latest policy all the
 // same, so check an edit before you adopt it.
 //
-// A host follows every Versioned among an assignor's wrappers and fallbacks. A
-// wrapper therefore reports only its own version. Inside a plugin, an edit
-// starts no rebalance, and the plugin warns of that.
+// The client that runs an assignor follows every Versioned among the assignor's
+// wrappers and fallbacks. A wrapper therefore reports only its own version.
+// Inside a plugin, an edit starts no rebalance, and the plugin warns of that.
 type Versioned interface {
 	// PolicyVersion names the policy that Assign would use now, for example by
 	// a short hash. Equal policies must have equal names on all members.
-	// Hosts show a hash in place of a name that is not 1 to 64 printable ASCII
-	// characters.
+	// Clients show a hash in place of a name that is not 1 to 64 printable
+	// ASCII characters.
 	//
-	// Until the time complete, the policy's source may be half written, and
-	// hosts wait. The zero time means that it is complete. A non-nil refused
-	// says why a later change was not adopted; hosts log and report that.
+	// Until the time complete, the policy's source may be half written, so the
+	// client waits. The zero time means that the source is complete. A non-nil
+	// refused says why a later change was not adopted; the client logs and
+	// reports that.
 	//
 	// PolicyVersion may be called concurrently with Assign. It must not block,
 	// so load the policy in the background.

@@ -33,9 +33,10 @@ type Config struct {
 	// for it. With the zero Start, the partition's first assignment copies
 	// Kafka's committed offset into the store. If Kafka has no committed
 	// offset, reading begins at the earliest record. Later assignments ignore
-	// Kafka's offset, because it may be ahead of the stored results. The first
-	// assignment also stores the offset of a start at the log's end or at a time.
-	// The consumer's own Config.Start applies only to topics outside the store.
+	// Kafka's offset, because it may be ahead of the stored results. If Start
+	// is the end of the log or a time, the first assignment also stores the
+	// offset that it stands for. The consumer's own Config.Start applies only
+	// to topics outside the store.
 	Start callbacks.Start
 }
 

@@ -28,8 +28,8 @@ type Subject struct {
 	// Handle processes the record at offset, like the application's handler. It
 	// is called in offset order for each owned partition, and may run during a
 	// callback for other partitions. A reassigned partition resumes at its
-	// committed offset, or at the start position set by OnAssign, so offsets
-	// may repeat. If Handle is nil, all records count as handled.
+	// committed offset, or at the start offset set by OnAssign, so offsets may
+	// repeat. If Handle is nil, all records count as handled.
 	Handle func(p strategy.TopicPartition, offset int64) error
 	// Close, if set, is called at the end of each sequence of callbacks. An
 	// error from Close is reported as a [Fault].

@@ -182,7 +182,7 @@ type Request int16
 // Request types that consumers send.
 const (
 	Fetch           Request = 1  // reads records
-	ListOffsets     Request = 2  // looks up a partition's start and end offsets
+	ListOffsets     Request = 2  // looks up a partition's oldest and end offsets
 	Metadata        Request = 3  // lists brokers, topics and partitions
 	OffsetCommit    Request = 8  // commits offsets
 	OffsetFetch     Request = 9  // reads committed offsets when partitions are assigned

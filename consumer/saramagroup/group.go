@@ -92,7 +92,7 @@ type Group interface {
 //     Heartbeat.Interval.
 //   - As in Sarama, PauseAll pauses only the present claims.
 //   - As in Sarama, OffsetNewest is looked up after Setup. During Setup, the
-//     member can be ready without knowing its starts.
+//     member can be ready without knowing its start offsets.
 //   - The group gives its own Sarama client the consumer's dialer, so Sarama's
 //     log says "using proxy". That client needs a whole metadata response
 //     within Net.ReadTimeout.

@@ -49,7 +49,7 @@ const marker = "--assignkit-sentinel"
 // hooked is true once the program has called Main.
 var hooked atomic.Bool
 
-// Main must be called at the start of main, before flags are parsed. In a
+// Main must be called at the beginning of main, before flags are parsed. In a
 // normal process it returns immediately. If the process's only argument is
 // --assignkit-sentinel, Main runs the sentinel and never returns. A sentinel
 // without a socket to a member prints an error and exits.

@@ -12,8 +12,8 @@ import (
 
 // Callbacks wraps cb so that each call records a span named "assign", "revoke",
 // "lost", "prepare" or "discard". Each span starts a new trace and is available
-// from the callback's context. If cb is nil, the spans only mark the assignment
-// changes.
+// from the callback's context. If cb is nil, the spans only record the
+// assignment changes.
 func (t *Tracer) Callbacks(cb callbacks.Callbacks) callbacks.Callbacks {
 	if cb == nil {
 		cb = callbacks.Funcs{}
@@ -37,7 +37,8 @@ func (t *Tracer) Callbacks(cb callbacks.Callbacks) callbacks.Callbacks {
 	return wrapper{traced, cb}
 }
 
-// A wrapper shows a host the callbacks that it traces, which the host may refuse.
+// A wrapper shows a client the callbacks that it traces, which the client may
+// refuse.
 type wrapper struct {
 	callbacks.Funcs
 	inner callbacks.Callbacks

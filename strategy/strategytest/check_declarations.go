@@ -56,7 +56,7 @@ func withSpikes(g *strategy.Group) *strategy.Group {
 	return g
 }
 
-// knownInputs are the names that a host can find missing, apart from labels.
+// knownInputs are the names that a client can find missing, apart from labels.
 var knownInputs = []string{
 	strategy.InputGroupName, strategy.InputDraining, strategy.InputInstanceID, strategy.InputLabels,
 	strategy.InputMemberRack, strategy.InputRacks, strategy.InputLeaderRacks, strategy.InputWeights,
@@ -173,8 +173,8 @@ func checkUnits(c *checker) {
 	}
 }
 
-// longestWait is how far ahead a policy may expect to be complete. A host waits
-// for that within the time for an assignment.
+// longestWait is how far ahead a policy may expect to be complete. A client
+// waits for that within the time for an assignment.
 const longestWait = liveLimit
 
 // checkVersion checks that an unchanged policy keeps its version, and that a
@@ -198,8 +198,8 @@ func checkVersion(c *checker) {
 	compare(other, "for a second assignor")
 }
 
-// versions returns the version of each [strategy.Versioned] that a host follows
-// in an assignor. It calls Assign first, which may load the policy.
+// versions returns the version of each [strategy.Versioned] that a client
+// follows in an assignor. It calls Assign first, which may load the policy.
 func (c *checker) versions(a strategy.Assignor) ([]string, bool) {
 	type state struct {
 		version  string

@@ -11,8 +11,8 @@ import (
 )
 
 const (
-	// liveLimit is the default of consumer.Config.AssignTimeout, and the longest
-	// that any host allows by default.
+	// liveLimit is the default of consumer.Config.AssignTimeout, and the
+	// longest that any client allows by default.
 	liveLimit = 10 * time.Second
 	// noticeable is the time from which a call gets a note.
 	noticeable = liveLimit / 10
