@@ -19,9 +19,10 @@ const (
 	BalancesUnknown    = "unknown" // the assignor does not say
 )
 
-// A Balance says what an assignor spreads evenly over the members of a group.
-// Its slices are indexed as in the group's [Table]. Weights and capacities lie
-// within 0..[MaxWeight].
+// A Balance declares how previews and benchmarks judge an assignor; it balances
+// nothing itself. It says what the assignor aims to spread evenly over the
+// members of a group. Its slices are indexed as in the group's [Table]. Weights
+// and capacities lie within 0..[MaxWeight].
 type Balance struct {
 	// Assignor is the assignor's name. A Balance counts only for an assignor of
 	// this name, so a wrapper with its own name does not inherit it.
@@ -49,9 +50,11 @@ type Balance struct {
 	Host string
 }
 
-// Balancer is an optional interface for an [Assignor] that says what it
-// balances. Without it, [Table.MeasureFor] cannot know the assignor's optimum,
-// and the tools give no verdict on its balance. See also [WithBalance].
+// Balancer is an optional interface for an [Assignor] that declares how
+// previews and benchmarks judge it. Implementing Balancer balances nothing: it
+// only says what Assign aims to balance. Without it, [Table.MeasureFor] cannot
+// know the assignor's optimum, and the tools give no verdict on its balance.
+// See also [WithBalance].
 type Balancer interface {
 	// Balance describes the assignor's aim for a group. The rules for Assign
 	// apply.

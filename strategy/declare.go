@@ -17,10 +17,11 @@ func WithSignals(a Assignor, names ...string) Assignor {
 	return declare(a, func(d declaration) Assignor { return &withSignals{d, slices.Clone(names)} })
 }
 
-// WithBalance returns the assignor as a [Balancer], so that previews and
-// benchmarks judge it. It assigns as before. The aim is [BalancesPartitions] or
-// [BalancesTopics]; for weights, implement Balancer. WithBalance panics if a is
-// nil, or on any other aim.
+// WithBalance declares how previews and benchmarks judge an assignor; it
+// balances nothing. It returns the assignor as a [Balancer], which assigns
+// exactly as before. The aim is [BalancesPartitions] or [BalancesTopics]; for
+// weights, implement Balancer. WithBalance panics if a is nil, or on any other
+// aim.
 func WithBalance(a Assignor, of string) Assignor {
 	if a == nil {
 		panic("strategy: WithBalance needs an assignor")

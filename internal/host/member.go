@@ -29,8 +29,11 @@ import (
 //  2. Leading and [Host.Assign], if the member is the leader;
 //  3. Assigned and [Host.Notify], when the member has its assignment.
 //
-// A client whose calls may block uses [Host.JoinData], [Host.Lead] and
-// [Host.OnAssignment], which make those calls and wait for the hooks.
+// A client whose calls may block uses three methods that make most of those
+// calls and wait for the hooks. [Host.JoinData] calls Joining, [Host.Lead]
+// calls Leading and Assign, and [Host.OnAssignment] calls Notify. The client
+// must still call Assigned itself. Lead calls it only to stop the measuring, if
+// Assign fails or no client is attached.
 type Member struct {
 	Hosts []*Host // in order of preference
 
