@@ -20,45 +20,56 @@ import (
 //
 // # Pending offsets
 //
-// A partition whose offset is in an open transaction gets its OnAssign when
-// that transaction has ended. Revocations and shutdown go on meanwhile. Until
-// then, the partition is not in the consumer's Owned or Stats, and Pause and
-// Seek return ErrNotOwned. If it moves away first, no callback names it.
+// This section applies to packages consumer and saramagroup. Package saramawrap
+// does not postpone OnAssign for single partitions.
 //
-// In an eager group, the member first revokes its other partitions, and then
-// assigns all of them in one call. A Sarama handler gets a new session. The
-// group does not rebalance.
+// If an open transaction is committing a partition's offset, OnAssign gets that
+// partition only after the transaction has ended. Revocations and shutdown go
+// on meanwhile. Until then, the partition is not in the consumer's Owned or
+// Stats, and Pause and Seek return ErrNotOwned. If the partition moves to
+// another member first, no callback names it.
+//
+// When the transaction ends in an eager group, the member first revokes its
+// other partitions, and then assigns all of them in one call. Under
+// saramagroup, the handler gets a new session. The group does not rebalance.
 type OnAssign interface {
 	// Assigned is called once in each rebalance that adds partitions. The group
 	// has agreed on the new generation by then, and partitions removed in the
 	// same rebalance have been revoked. No record of the added partitions has
-	// been fetched for delivery yet.
+	// been fetched for delivery yet. Package saramawrap calls Assigned for
+	// every new session that has partitions, even if no partition has moved.
 	//
-	// A partition is left out while its committed offset is unknown, for
-	// example when an open transaction blocks the offset fetch for more than a
-	// second. A later call adds the partition once the offset is known. Under
-	// the eager protocol, the member first revokes its other partitions, and
-	// the later call adds all of its partitions again.
+	// Except in package saramawrap, a partition is left out while its committed
+	// offset is unknown, for example when an open transaction blocks the offset
+	// fetch for more than a second. A later call adds the partition once the
+	// offset is known. Under the eager protocol, the member first revokes its
+	// other partitions, and the later call adds all of its partitions again.
 	//
 	// Assigned runs on a goroutine that neither sends heartbeats nor handles
 	// records. No other callback runs at the same time, but handlers of the
 	// member's other partitions keep running.
 	//
 	// The context's deadline is no later than the time at which the group would
-	// remove the member. The context is cancelled if the partitions are lost.
+	// remove the member. The context is cancelled if the partitions are lost,
+	// except in package saramawrap, where only the deadline ends it.
 	//
 	// If Assigned returns an error, no record of any added partition is
 	// delivered; see guarantee 6 in the package documentation. The member still
-	// owns the partitions, and they are later revoked or lost as usual.
+	// owns the partitions, and they are later revoked or lost as usual. In
+	// package saramawrap, the session ends, and Consume returns the error.
 	//
 	// [Assignment.SetStart] fails after Assigned returns. The callback may keep
 	// the argument's fields but must not modify them.
 	Assigned(ctx context.Context, a *Assignment) error
 }
 
-// An Assignment is the argument of [OnAssign]. The host (the consumer that
-// invokes callbacks) or a test creates it by setting the exported fields. An
-// Assignment must not be copied.
+// An Assignment is the argument of [OnAssign]. It lists the added partitions,
+// and lets the callback choose their start offsets with [Assignment.SetStart].
+//
+// The client that calls the callbacks, such as package consumer or saramawrap,
+// creates an Assignment by setting the exported fields. A test can do the same.
+// Package saramawrap leaves Refused, TopicIDs, ClusterID, SeekFunc and
+// Unordered at their zero values. An Assignment must not be copied.
 type Assignment struct {
 	Event
 	// Added lists the newly assigned partitions. It is never empty.
@@ -71,7 +82,8 @@ type Assignment struct {
 	// coordinator refused to return, for example because an ACL is missing.
 	// Such a partition may still have a committed offset. The consumer does not
 	// read the partition until the offset fetch succeeds, unless the callback
-	// sets a start position.
+	// sets a start offset. In package saramawrap, such a refusal fails the
+	// session before OnAssign.
 	Refused map[strategy.TopicPartition]error
 	// TopicIDs has Kafka's ids of the added topics. A recreated topic has a new
 	// id. An unknown id is zero, as with brokers before Kafka 2.8.
@@ -88,8 +100,8 @@ type Assignment struct {
 	// record, because earlier records may be unfinished.
 	Unordered bool
 	// ListOffsetsFunc is the consumer's implementation of
-	// [Assignment.ListOffsets]. It gets the added partitions and a valid start,
-	// and may be called concurrently. If it is nil, lookups fail with
+	// [Assignment.ListOffsets]. It gets the added partitions and a valid
+	// [Start], and may be called concurrently. If it is nil, lookups fail with
 	// [errors.ErrUnsupported].
 	ListOffsetsFunc func(context.Context, []strategy.TopicPartition, Start) (map[strategy.TopicPartition]int64, error)
 
@@ -108,9 +120,13 @@ type Assignment struct {
 // A storeSlot carries the consumer to package sqlstate.
 type storeSlot = offsetstore.Slot
 
-// SetStart sets the position at which an added partition starts, overriding the
-// committed offset. The last call wins, even across the callbacks of a [Chain].
-// The consumer discards any prefetched records.
+// SetStart sets the start offset of an added partition, so that reading begins
+// there and not at the committed offset. The last call wins, even across the
+// callbacks of a [Chain]. The consumer discards any prefetched records.
+//
+// Package saramawrap gives the start offset to Sarama as a marked offset. With
+// AutoCommit, it is therefore committed before the partition's first record is
+// delivered.
 //
 // SetStart returns a [*PartitionError] if the partition was not added
 // ([ErrNotOwned]), if start is invalid, or if the callback has already returned
@@ -164,6 +180,9 @@ type ResetFunc func(ctx context.Context, r Reset) error
 //
 // OnReset is safe for concurrent use. It fails with [ErrEnded] once the
 // callback has returned.
+//
+// Package saramawrap cannot call f, because Sarama does not report resets.
+// There, an OnAssign that registers a function fails with [ErrMisconfigured].
 func (a *Assignment) OnReset(f ResetFunc) error {
 	a = a.target()
 	a.mu.Lock()
@@ -211,7 +230,7 @@ func (a *Assignment) isAdded(p strategy.TopicPartition) bool {
 }
 
 // End is meant for code that invokes callbacks, such as a consumer or a test.
-// It returns the start positions that were set, and makes later calls of
+// It returns the start offsets that were set, and makes later calls of
 // [Assignment.SetStart] and [Assignment.ListOffsets] fail.
 func (a *Assignment) End() map[strategy.TopicPartition]Start {
 	a = a.target()
@@ -229,8 +248,8 @@ func (a *Assignment) isEnded() bool {
 	return a.ended
 }
 
-// child returns a copy with its own start positions. These positions affect the
-// original only if they are passed to [Assignment.adopt].
+// child returns a copy with its own start offsets. These start offsets affect
+// the original only if they are passed to [Assignment.adopt].
 func (a *Assignment) child() *Assignment {
 	return &Assignment{
 		Event: a.clone(), Added: partitionlist.Clone(a.Added), Committed: maps.Clone(a.Committed),
@@ -251,15 +270,15 @@ func (a *Assignment) view() *Assignment {
 // is a view, and otherwise a itself.
 func (a *Assignment) target() *Assignment { return cmp.Or(a.viewOf, a) }
 
-// adopt takes over the start positions and reset function of a copy made by
+// adopt takes over the start offsets and reset function of a copy made by
 // [Assignment.child]. It does nothing after End has been called.
 func (a *Assignment) adopt(starts map[strategy.TopicPartition]Start, reset ResetFunc) {
 	if a.OnReset(reset) != nil {
 		return
 	}
 
-	// The copy has already validated the starts, so an error means that End was
-	// called meanwhile.
+	// The copy has already validated the start offsets, so an error means that
+	// End was called meanwhile.
 	for p, s := range starts {
 		if a.SetStart(p, s) != nil {
 			return
@@ -267,10 +286,11 @@ func (a *Assignment) adopt(starts map[strategy.TopicPartition]Start, reset Reset
 	}
 }
 
-// A Start is the position at which reading of a partition begins. The zero
-// Start is the committed offset.
+// A Start describes a start offset, which is the offset at which a member
+// begins to read a partition. It can give the offset as a number, as a time, or
+// as either end of the log. The zero Start stands for the committed offset.
 type Start struct {
-	From   From  // the kind of start
+	From   From  // how the start offset is chosen
 	Offset int64 // for FromOffset: the offset of the first record, 0 or more
 	// Time is used with FromTimestamp. Reading starts at the first record with
 	// this timestamp or a later one. If there is no such record, reading starts
@@ -281,16 +301,19 @@ type Start struct {
 // From is a kind of [Start].
 type From int
 
-// The kinds of start position.
+// The ways to choose a start offset.
 const (
 	// FromCommitted starts at the group's committed offset. If there is none,
-	// the consumer's configuration decides where to start.
+	// the consumer's configuration decides where to start. In a Sarama program,
+	// that is Consumer.Offsets.Initial.
 	FromCommitted From = iota
 	FromEarliest       // the oldest available record
 	FromLatest         // the end of the log
 	FromTimestamp      // the first record at or after Start.Time
 	// FromOffset starts at Start.Offset. If that offset is out of range, the
-	// consumer's configuration decides where to start.
+	// consumer's configuration decides where to start. Package saramawrap
+	// starts at the oldest record if retention has deleted the offset. For an
+	// offset beyond the log's end, Sarama uses Consumer.Offsets.Initial.
 	FromOffset
 )
 
@@ -321,24 +344,30 @@ func (s Start) Check() error {
 	return nil
 }
 
-// ListOffsets returns the offset that a start stands for in each added
-// partition. The start is [FromEarliest], [FromLatest] or [FromTimestamp]. A time
-// after the last record gives the end of the log. With read-committed isolation,
-// the log ends at its first open transaction.
+// ListOffsets returns the offset that start stands for in each added partition.
+// start.From must be [FromEarliest], [FromLatest] or [FromTimestamp]. A time
+// after the last record gives the end of the log. With read-committed
+// isolation, the log ends at its first open transaction.
 //
-// Each call asks the leaders of all added partitions, so make it once, not for
-// each partition. It is safe for concurrent use, and returns when ctx ends. It
-// fails with [ErrEnded] once the callback has returned.
+// Each call asks the leaders of all added partitions, so call ListOffsets once,
+// not for each partition. It is safe for concurrent use, and returns when ctx
+// ends. It fails with [ErrEnded] once the callback has returned.
 //
 // If some lookups fail, the map still has the other partitions, and the error
 // joins a [*PartitionError] for each missing one. Do not take a missing offset
-// for 0. The consumer retries for about two seconds if a partition has no
-// leader. It waits at most ten for a leader that has missed an election, or does
-// not respond to the first request. A search for a time may take 30 s, as in
-// tiered storage. The call then takes at most 42 s, and beyond ten at most three
-// quarters of ctx's time. The member's next rebalance waits for OnAssign.
+// for 0. The member's next rebalance waits for OnAssign, and so also for this
+// call.
 //
-// A call connects to each leader and sends it one request, or two for a time.
+// Packages consumer and saramagroup retry for about 2 s if a partition has no
+// leader. They wait at most 10 s for a leader that has missed an election, or
+// does not respond to the first request. A search for a time may take 30 s, for
+// example in tiered storage. The whole call then takes at most 42 s. It goes on
+// beyond 10 s only until it has used three quarters of the time that ctx
+// allows. Package saramawrap instead repeats a failed lookup up to Sarama's
+// Metadata.Retry.Max times.
+//
+// A call sends one request to each leader, or two for a search by time.
+// Packages consumer and saramagroup open a connection to each leader for that.
 func (a *Assignment) ListOffsets(ctx context.Context, start Start) (map[strategy.TopicPartition]int64, error) {
 	err := start.Check()
 	switch {

@@ -60,7 +60,8 @@ func TestSetStart(t *testing.T) {
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
-			// Partition 1 has a start already, which only a valid one replaces.
+			// Partition 1 has a start offset already, which only a valid one
+			// replaces.
 			a := assignment(1, 2)
 			want := map[strategy.TopicPartition]callbacks.Start{order(1): {From: callbacks.FromLatest}}
 			if err := a.SetStart(order(1), want[order(1)]); err != nil {

@@ -8,8 +8,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// Callbacks combines the three callbacks that a consumer calls. To implement
-// only some of them, use [Funcs]:
+// Callbacks combines the three callbacks that a group member calls in a
+// rebalance. To implement only some of them, use [Funcs]:
 //
 //	callbacks.Funcs{OnAssign: jobs.Assigned, OnRevoke: jobs.Revoked}
 //

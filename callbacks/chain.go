@@ -20,7 +20,7 @@ import (
 // assignment, all are called on revocation.
 //
 // Each callback gets its own copy of an assignment, revocation or loss. If
-// several callbacks set a partition's start position, the last one wins. The
+// several callbacks set a partition's start offset, the last one wins. The
 // callbacks share one deadline. Wrap a slow callback in [Timeout] to leave time
 // for the others.
 //
@@ -33,7 +33,7 @@ func Chain(list ...Callbacks) Callbacks {
 
 type chain []Callbacks
 
-// Unwrap lets a host check the callbacks.
+// Unwrap lets a client, such as package consumer, check the callbacks.
 func (c chain) Unwrap() []Callbacks { return c }
 
 func (c chain) Assigned(ctx context.Context, a *Assignment) error {
@@ -64,8 +64,8 @@ func (c chain) Lost(ctx context.Context, l *Loss) error {
 }
 
 func (c chain) preparer() OnPrepare {
-	// A move that uses OnPrepare costs one more rebalance, so the chain offers
-	// it only if one of its callbacks does.
+	// A move that uses OnPrepare costs one more rebalance, so the chain has an
+	// OnPrepare only if one of its callbacks does.
 	if !slices.ContainsFunc(c, func(cb Callbacks) bool { return PreparerOf(cb) != nil }) {
 		return nil
 	}

@@ -13,18 +13,26 @@ import (
 // the zero Funcs ignores all events. See [OnAssign], [OnRevoke] and [OnLost]
 // for when each function is called.
 //
-// If OnLost is nil, a loss goes to OnRevoke, so that it can stop what OnAssign
-// began. It must then save nothing, so its context has already ended. The cause
-// names the loss, and matches [ErrNotOwned], as does the error of Commit.
-// Positions is empty. An error that wraps the context's or Commit's is expected,
-// and is dropped. Any other is reported as OnLost's.
+// If OnLost is nil, OnRevoke is called for lost partitions too, so that it can
+// stop what OnAssign began. Another member may own those partitions, so
+// OnRevoke must then save nothing. Such a call differs from a revocation as
+// follows. Its context has already ended, with a cause that describes the loss
+// and matches [ErrNotOwned]. Commit fails with the same error, and Positions is
+// empty. If OnRevoke returns an error that wraps the error of the context or of
+// Commit, that error is expected and is dropped. Any other error is reported as
+// an error of OnLost.
 //
-// If a lost partition's handler is still running, that partition gets a call of
-// its own once the handler has returned, even after the consumer has ended. So
-// only an OnLost can close what a handler is blocked on.
+// In packages consumer and saramagroup, the handler of a lost partition may
+// still be running. OnRevoke is then called separately for that partition once
+// the handler has returned, even if the consumer has ended by then. So if a
+// callback must close something on which a handler is blocked, set OnLost.
+// Package saramawrap always waits for ConsumeClaim to return before it calls
+// either callback.
 //
-// With manual commits, a host refuses OnRevoke without OnLost. A state that is
-// saved at a loss would be ahead of the commit, and count its records twice.
+// With manual commits, a Funcs that has OnRevoke but no OnLost is refused. In a
+// Sarama program, that is when AutoCommit is off. If OnRevoke saved state after
+// a loss, its commit would fail. The next owner would read the same records
+// again, and count them twice.
 //
 // Several consumers can share a Funcs, but then call its functions concurrently.
 type Funcs struct {
@@ -34,6 +42,7 @@ type Funcs struct {
 
 	// OnPrepare and OnDiscard are the two methods of [OnPrepare]. If OnPrepare
 	// is nil, partitions move to this member without waiting for a warm-up.
+	// Package saramawrap calls neither function.
 	OnPrepare func(context.Context, *Preparation) error
 	OnDiscard func(context.Context, *Preparation) error
 }

@@ -14,8 +14,9 @@ import (
 
 // Log wraps cb and logs each call when it returns. The level is Info, or Warn
 // for a loss, or Error if cb failed or panicked. A panic is returned as a
-// [*strategy.PanicError]. The start of each call is logged at level Debug. A
-// failure has a message of its own, such as "assigning partitions failed".
+// [*strategy.PanicError]. Each call is also logged at level Debug when it
+// begins. A failure has a message of its own, such as "assigning partitions
+// failed".
 //
 // If cb is nil, the returned callbacks do nothing but log, which is useful in a
 // [Chain]. If logger is nil, Log uses [slog.Default].
@@ -46,7 +47,7 @@ type logging struct {
 	logger *slog.Logger
 }
 
-// Unwrap lets a host check the callbacks.
+// Unwrap lets a client, such as package consumer, check the callbacks.
 func (l logging) Unwrap() []Callbacks { return []Callbacks{l.inner} }
 
 func (l logging) Assigned(ctx context.Context, a *Assignment) error {
@@ -95,18 +96,18 @@ func (l logging) preparer() OnPrepare {
 	}
 }
 
-// A line holds the log messages for the start and end of a call.
+// A line holds the log messages for the beginning and the end of a call.
 type line struct {
 	before, after string
 	level         slog.Level
 	attrs         []slog.Attr
 }
 
-// call runs f, and logs its start and its outcome. It returns f's error or
+// call runs f, and logs its beginning and its outcome. It returns f's error or
 // panic.
 func (l logging) call(ctx context.Context, entry line, f func() error) error {
-	// Look up the default logger on each call, as slog.SetDefault may run after
-	// Log.
+	// Look up the default logger on each call, because slog.SetDefault may run
+	// after Log.
 	logger := cmp.Or(l.logger, slog.Default())
 
 	logger.LogAttrs(ctx, slog.LevelDebug, entry.before, entry.attrs...)

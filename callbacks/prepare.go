@@ -9,7 +9,8 @@ import (
 
 // OnPrepare lets a partition's next owner warm up, for example by loading
 // state, while the old owner keeps processing. The interface is optional:
-// implement it in addition to [Callbacks], or set [Funcs.OnPrepare].
+// implement it in addition to [Callbacks], or set [Funcs.OnPrepare]. Package
+// saramawrap never calls it.
 //
 // Each call of either method concerns one partition. The methods run
 // concurrently with handlers, and with callbacks for other partitions. Each

@@ -15,6 +15,8 @@ type OnRevoke interface {
 	// Revoked is called once in each rebalance that removes partitions, and at
 	// shutdown if the member owns any. It runs after the handlers of those
 	// partitions have returned, and before another member can be assigned them.
+	// Package saramawrap also calls Revoked whenever a session ends, after the
+	// handler's Cleanup.
 	//
 	// Revoked runs on a goroutine that neither sends heartbeats nor handles
 	// records. No other callback runs at the same time, but handlers of
@@ -33,15 +35,20 @@ type OnRevoke interface {
 	Revoked(ctx context.Context, r *Revocation) error
 }
 
-// A Revocation is the argument of [OnRevoke]. The host (the consumer that
-// invokes callbacks) or a test creates it by setting the exported fields. A
-// Revocation must not be copied.
+// A Revocation is the argument of [OnRevoke]. It lists the revoked partitions,
+// and lets the callback commit their offsets with [Revocation.Commit].
+//
+// The client that calls the callbacks, such as package consumer or saramawrap,
+// creates a Revocation by setting the exported fields. A test can do the same.
+// A Revocation must not be copied.
 type Revocation struct {
 	Event
 	// Removed lists the revoked partitions. It is never empty.
 	Removed []strategy.TopicPartitions
 	// Positions holds, for each revoked partition, the offset after the last
-	// handled record. The next owner should resume there. The map may be nil.
+	// handled record. The next owner should resume there. In a Sarama program,
+	// a record counts as handled once the handler has marked it. The map may be
+	// nil.
 	//
 	// A partition is absent if none of its records were handled. Do not treat
 	// that as offset 0: committing 0 would rewind the group.
@@ -95,9 +102,10 @@ func (r *Revocation) asLateLoss(cause error) *Loss {
 type OnLost interface {
 	// Lost is called as soon as the consumer detects that partitions were lost.
 	// Their handlers have returned, except with [LossUndrained], where a
-	// handler may still be running with a cancelled context. Lost runs on a
-	// goroutine that neither sends heartbeats nor handles records. No other
-	// callback runs at the same time.
+	// handler may still be running with a cancelled context. Package saramawrap
+	// always waits until ConsumeClaim has returned for these partitions. Lost
+	// runs on a goroutine that neither sends heartbeats nor handles records. No
+	// other callback runs at the same time.
 	//
 	// Another member may already be processing the partitions, so Lost should
 	// discard their state instead of saving it. The context's deadline is a
@@ -108,8 +116,9 @@ type OnLost interface {
 	Lost(ctx context.Context, l *Loss) error
 }
 
-// A Loss is the argument of [OnLost]. It has no Commit method, because commits
-// would be rejected.
+// A Loss is the argument of [OnLost]. It lists partitions that another member
+// may own already. It has no Commit method, because the coordinator would
+// reject the commits.
 type Loss struct {
 	Event
 	// Removed lists the lost partitions. It is never empty.
@@ -127,10 +136,14 @@ func (l *Loss) clone() *Loss {
 type LossReason string
 
 // Reasons for a loss. More may be added, so handle unknown values like any
-// other loss.
+// other loss. Package saramawrap never reports LossUndrained, LossDeleted or
+// LossClusterChanged.
 const (
 	// LossExpired means that the coordinator removed the member, or was
-	// unreachable for so long that the session must have expired.
+	// unreachable for so long that the session must have expired. Package
+	// saramawrap reports it if the coordinator removed the member, or the
+	// rebalance timeout has passed. It reports an unreachable coordinator as
+	// LossFailed.
 	LossExpired LossReason = "expired"
 	// LossOutrun means that the group moved to a later generation without the
 	// member.
@@ -150,6 +163,7 @@ const (
 	LossFailed LossReason = "failed"
 	// LossLate means that a revocation reached the callback after its deadline.
 	// Only the [Timeout] wrapper reports this reason; the consumer itself does
-	// not.
+	// not. Package saramawrap puts all callbacks inside a Timeout, so they can
+	// get this reason there.
 	LossLate LossReason = "late"
 )

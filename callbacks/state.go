@@ -33,23 +33,28 @@ const defaultConcurrency = 8
 //
 // # Saved state needs its offset
 //
-// Automatic commits run ahead of what Save has stored, and a crash or a loss
-// saves nothing. So store the next record's offset in the value, and pass it to
-// [Assignment.SetStart] in Load and CatchUp. With Save and automatic commits or
-// package transact, OnAssign fails with [ErrMisconfigured] if it ends without a
-// start for a partition. Any callback of a [Chain] may set the start. Seeking
-// the partition counts too, and so does pausing it in order to seek later. If
-// the value does not depend on the records, set the zero [Start].
+// Automatic commits happen regularly, but Save runs only at a revocation, and a
+// crash or a loss saves nothing. If the next owner began at the committed
+// offset, its state would lack the records since the last Save. So store the
+// next record's offset in the value, and pass that offset to
+// [Assignment.SetStart] in Load and CatchUp.
+//
+// A PartitionState with Save checks this under automatic commits, which include
+// Sarama's AutoCommit, and under package transact. OnAssign then fails with
+// [ErrMisconfigured] if it ends without a start offset for a partition. Any
+// callback of a [Chain] may set the start offset. In package consumer, you may
+// instead seek the partition, or pause it in order to seek later. If the value
+// does not depend on the records, set the zero [Start].
 //
 // # Several consumers
 //
-// Consumers in one process can share a PartitionState if they never have the
-// same partition, as members of one group. Otherwise the later one's OnAssign
-// fails with [ErrHeld]. That happens to two groups on one topic, and to a member
-// that gets a partition before the former owner's OnLost. A consumer saves or
-// drops only the values that it has loaded, except that OnAssign drops those of a
-// consumer that has ended. Concurrency limits the calls of Prepare of all
-// consumers together.
+// Consumers in one process can share a PartitionState if they never own the
+// same partition, as is normally true of the members of one group. Otherwise
+// the later consumer's OnAssign fails with [ErrHeld]. That happens to two
+// groups on one topic, and to a member that gets a partition before the former
+// owner's OnLost. A consumer saves or drops only the values that it has loaded,
+// except that OnAssign drops the values of a consumer that has ended.
+// Concurrency limits the calls of Prepare of all consumers together.
 //
 // # Concurrent warm-ups
 //
@@ -65,18 +70,20 @@ const defaultConcurrency = 8
 // PrepareTimeout.
 type PartitionState[S any] struct {
 	// Load creates or reads the value of a partition, and sets the partition's
-	// start to the offset that Save has stored with it. Calls for different
-	// partitions run concurrently. If Load is nil, the value is the zero S.
+	// start offset to the offset that Save has stored with it. Calls for
+	// different partitions run concurrently. If Load is nil, the value is the
+	// zero S.
 	Load func(ctx context.Context, a *Assignment, p strategy.TopicPartition) (S, error)
 	// Prepare reads a partition's value before the partition moves to this
 	// member; see [OnPrepare]. To keep a partly read value when the context
 	// ends, return the value without an error. If Prepare fails, Load runs as
-	// usual. Prepare may be nil.
+	// usual. Prepare may be nil. Package saramawrap never calls Prepare or
+	// CatchUp.
 	Prepare func(ctx context.Context, p *Preparation) (S, error)
 	// CatchUp runs instead of Load if there is a prepared value. It applies the
-	// changes that the old owner made after Prepare, and sets the start as
-	// Load does. If it fails, the prepared value is dropped. CatchUp is required
-	// if Prepare is set.
+	// changes that the old owner made after Prepare, and sets the start offset
+	// as Load does. If it fails, the prepared value is dropped. CatchUp is
+	// required if Prepare is set.
 	CatchUp func(ctx context.Context, a *Assignment, p strategy.TopicPartition, prepared S) (S, error)
 	// Save stores the value of a revoked partition, and may commit offsets. The
 	// partition's handler has returned, and Get no longer finds the value.

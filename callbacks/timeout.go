@@ -20,8 +20,8 @@ import (
 // When the time is up, Timeout cancels the call's context and returns
 // [ErrTimeout] immediately. Timeout cannot stop cb, so the goroutine runs until
 // cb returns. The result of that call is discarded, along with any start
-// positions it set. Further calls of SetStart or Commit fail with [ErrEnded],
-// but a commit in flight is not cancelled.
+// offsets it set. Further calls of SetStart or Commit fail with [ErrEnded], but
+// a commit in flight is not cancelled.
 //
 // Later calls wait for the abandoned call to return, and the wait counts toward
 // their own limit. So cb still sees every event, in order and one at a time. A
@@ -54,7 +54,7 @@ type timeout struct {
 	preparing map[strategy.TopicPartition]*timeout // orders each partition's OnPrepare calls
 }
 
-// Unwrap lets a host check the callbacks.
+// Unwrap lets a client, such as package consumer, check the callbacks.
 func (t *timeout) Unwrap() []Callbacks { return []Callbacks{t.inner} }
 
 // prepareGrace is how long OnAssign waits for an OnPrepare call that is still
@@ -115,7 +115,7 @@ func (t *timeout) awaitPreparing(ctx context.Context, partitions []strategy.Topi
 
 func (t *timeout) Assigned(ctx context.Context, a *Assignment) error {
 	// The callback gets a copy, so that one that runs past its limit cannot set
-	// start positions in the original.
+	// start offsets in the original.
 	child := a.child()
 	t.awaitPreparing(ctx, child.Added)
 	inTime, err := t.run(ctx, func(ctx context.Context, _ bool) error { return t.inner.Assigned(ctx, child) })
@@ -174,8 +174,8 @@ func (t *timeout) run(ctx context.Context, f func(ctx context.Context, late bool
 		return true, call.Err
 	}
 
-	// Report whether f has not even started, as the fault then lies with an
-	// earlier call.
+	// Report whether f has not even started, because the fault then lies with
+	// an earlier call.
 	if previous != nil && !wait.Closed(previous) {
 		return false, fmt.Errorf("%w because the previous callback is still running: %w",
 			ErrTimeout, context.Cause(ctx))

@@ -134,7 +134,7 @@ func TestTimeoutAbandonsAStuckCallback(t *testing.T) {
 		time.Sleep(2 * time.Hour)
 		synctest.Wait()
 
-		// Not even the start that was set in time counts.
+		// Not even the start offset that was set in time counts.
 		if len(results) != 2 || results[0] != nil || !errors.Is(results[1], callbacks.ErrEnded) {
 			t.Errorf("the calls of SetStart returned %v, want nil and ErrEnded", results)
 		}

@@ -12,11 +12,6 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// An attachment serves all members that a library creates in this process; see
-// [Attachment]. A join is repeated if it has the user data of the one before,
-// for which Kafka does not rebalance unless the member leads. A request for a
-// rebalance is served by a join with new user data.
-
 // A receipt records an assignment that a member of an attachment has received.
 // Its partitions are sorted. Member is empty until Setup or this process's plan
 // reveals it.
@@ -75,7 +70,7 @@ func (r *roster) noteAssignment(got receipt) {
 	r.mayLead = r.assigned == 1 && got.follows
 
 	// The rebalance is over. A request that none of its joins has served still
-	// needs another.
+	// needs another rebalance.
 	if got.Generation != r.generation {
 		r.generation = got.Generation
 		r.rebalancing = r.requested
@@ -130,8 +125,8 @@ func (r *roster) last(name string, topics []string) (list []receipt) {
 		}
 	}
 
-	// The order of arrival varies, and must not change the user data, as that
-	// would cause a rebalance.
+	// The order of arrival varies, and must not change the user data, because
+	// that would cause a rebalance.
 	first := func(got receipt) strategy.TopicPartition {
 		return strategy.TopicPartition{Topic: got.Partitions[0].Topic, Partition: got.Partitions[0].Partitions[0]}
 	}

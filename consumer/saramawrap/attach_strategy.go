@@ -16,11 +16,6 @@ import (
 	"github.com/assignkit/assignkit/internal/host"
 )
 
-// An attachment serves all members that a library creates in this process. Its
-// roster records their assignments, and whether a rebalance is requested or
-// under way. A plan is Sarama's name for the assignment that the leader
-// computes.
-
 // errEcho makes Sarama send the user data of the member's own last assignment,
 // as it does after any error from SubscriptionUserData.
 var errEcho = errors.New("saramawrap: several members have these topics, and each sends back what it has got")
@@ -98,7 +93,7 @@ func (s *sharedStrategy) SubscriptionUserData(topics []string) ([]byte, error) {
 		return last.data, nil
 	case !last.mixed && !now.rebalancing && s.attachment.mayBeStable():
 		// Repeat the join, to leave the group stable. That cannot work after
-		// mixed data, as it is unknown which data this member has sent.
+		// mixed data, because it is unknown which data this member has sent.
 		last.assigned = now.assigned
 		last.repeated = true
 		last.planned = false
@@ -148,16 +143,18 @@ func (s *sharedStrategy) isUndated(topics []string, siblings []protocol.Sibling)
 		return len(siblings) == 0
 	}
 
-	// A cooperative join names it only within a session; see [offers.joining].
-	// The joining member is unknown, so no member may be between sessions.
+	// A cooperative join names the generation only within a session; see
+	// [offers.joining]. The joining member is unknown, so no member may be
+	// between sessions.
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return len(a.sessions) > 0 && len(a.idle) == 0 && subscriptionLacksGeneration(a.brokers.client.Config())
 }
 
 // mayBeStable reports false if the coordinator says that the group is not
-// stable. It waits only briefly, as the member sends no heartbeats meanwhile.
-// In doubt it reports true, so that a failed request causes no rebalance.
+// stable. It waits only briefly, because the member sends no heartbeats
+// meanwhile. If the request fails, it reports true, so that the failure causes
+// no rebalance.
 func (a *Attachment) mayBeStable() bool {
 	state, err := a.brokers.groupStateSoon(a.open)
 	if err != nil {
@@ -183,10 +180,10 @@ func (s *sharedStrategy) Plan(
 	return plan, err
 }
 
-// withLatestData returns the members with new user data for the attachment's
-// own, if those have repeated old data. A leader repeats it too, but its join
-// always causes a rebalance. A sticky assignor would then start from an outdated
-// assignment.
+// withLatestData returns the members, with new user data for those of the
+// attachment's own members that have repeated old data. A leader repeats its
+// data too, but its join always causes a rebalance. A sticky assignor would
+// then work from an outdated assignment.
 func (s *sharedStrategy) withLatestData(
 	members map[string]sarama.ConsumerGroupMemberMetadata,
 ) map[string]sarama.ConsumerGroupMemberMetadata {

@@ -26,8 +26,8 @@ func newClient(addrs []string, config *sarama.Config) (sarama.Client, error) {
 
 // A cluster implements [host.Cluster], by which the leader measures lag and
 // rate. It has a client of its own, because a broker serves a connection's
-// requests in order. On a shared one, a measurement would wait for a join or a
-// fetch, and heartbeats would wait for the measurement.
+// requests in order. On a shared connection, a measurement would wait for a
+// join or a fetch, and heartbeats would wait for the measurement.
 type cluster struct {
 	brokers
 	fresh atomic.Bool // no lookup has failed since the last metadata refresh
@@ -129,7 +129,7 @@ func (c *cluster) ListOffsets(
 }
 
 // Start returns Offsets.Initial. Sarama's OffsetOldest and OffsetNewest are the
-// timestamps that ListOffsets takes for the log's start and end.
+// timestamps that ListOffsets takes for the log's oldest offset and its end.
 func (c *cluster) Start(strategy.TopicPartition) (at int64, isTimestamp bool) {
 	return c.client.Config().Consumer.Offsets.Initial, true
 }

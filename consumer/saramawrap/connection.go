@@ -10,10 +10,11 @@ import (
 	"github.com/rcrowley/go-metrics"
 )
 
-// A connection is the one that the constructors' group has to its coordinator.
-// Sarama would share it with fetches, and a broker serves one request of a
-// connection at a time. So a waiting JoinGroup would stop that broker's
-// partitions, and a waiting fetch would delay each heartbeat and commit.
+// A connection is the connection that the constructors' group has to its
+// coordinator. Sarama would use one connection for both the coordinator and
+// fetches, and a broker serves one request of a connection at a time. So a
+// waiting JoinGroup would stop that broker's partitions, and a waiting fetch
+// would delay each heartbeat and commit.
 //
 // It is safe for concurrent use.
 type connection struct {
@@ -103,7 +104,8 @@ func (c *connection) close(withClient bool) {
 
 // connect returns a connection for one request to the coordinator. During a
 // cooperative join, that is a temporary one, because the join can occupy the
-// group's own for the whole rebalance timeout. The caller calls done.
+// group's own connection for the whole rebalance timeout. The caller calls
+// done.
 func (b brokers) connect() (_ *sarama.Broker, done func(), _ error) {
 	done = func() {}
 	if b.own != nil {

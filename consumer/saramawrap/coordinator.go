@@ -57,8 +57,8 @@ func ask[T any](ctx context.Context, b brokers, send func(*sarama.Broker) (T, er
 // the time at which it sent the deciding heartbeat. p is any partition of the
 // member.
 func (b brokers) confirm(ctx context.Context, e callbacks.Event, p strategy.TopicPartition) (time.Time, error) {
-	// Each request gets a whole session timeout, as each may wait behind a slow
-	// commit on the same connection.
+	// Each request gets a whole session timeout, because each may wait behind a
+	// slow commit on the same connection.
 	limit := b.client.Config().Consumer.Group.Session.Timeout
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -72,9 +72,9 @@ func (b brokers) confirm(ctx context.Context, e callbacks.Event, p strategy.Topi
 		}
 
 		// A coordinator that is loading its groups accepts any heartbeat, but
-		// it refuses to fetch offsets. So only a heartbeat after a fetch is
-		// proof. Other errors of the fetch, as for a deleted topic, do not
-		// matter.
+		// it refuses to fetch offsets. So only a heartbeat after a fetch proves
+		// that the member is in the group. Other errors of the fetch, as for a
+		// deleted topic, do not matter.
 		timer.Reset(limit)
 		_, err := b.fetchOffsets(coordinator, map[string][]int32{p.Topic: {p.Partition}}, false)
 		if isUnavailable(err) {
@@ -88,7 +88,7 @@ func (b brokers) confirm(ctx context.Context, e callbacks.Event, p strategy.Topi
 }
 
 // beatOnce returns the error code of one heartbeat, or ErrNoError if it gets no
-// response. It does not retry, as Sarama is about to join.
+// response. It does not retry, because Sarama is about to join.
 func (b brokers) beatOnce(e callbacks.Event) sarama.KError {
 	coordinator, err := b.client.Coordinator(b.group)
 	if err != nil {
@@ -287,7 +287,7 @@ func (o *ownership) retryWhile(
 		next := attempt(ctx)
 
 		// An attempt that ctx has cut short is no result. The broker's last
-		// error says more, so that is kept.
+		// error says more, so keep that error.
 		if next == nil || !retriable(next) && !errors.Is(next, context.Cause(ctx)) {
 			return next
 		}

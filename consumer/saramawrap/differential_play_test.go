@@ -79,9 +79,9 @@ func perform(t *testing.T, s story, wrapped bool) map[cost]int {
 	return costs
 }
 
-// prepare commits the start, so that a lost offset shows as skipped records. It
-// gives the coordinator and each partition a broker of their own, because a
-// fetch on the same connection would race with a cut.
+// prepare commits the start offset, so that a lost offset shows as skipped
+// records. It gives the coordinator and each partition a broker of their own,
+// because a fetch on the same connection would race with a cut.
 func (p *play) prepare() {
 	fake := p.cluster.Fake()
 	for partition := range int32(p.partitions) {

@@ -271,7 +271,7 @@ func (r *kafkaRig) repairPlugin() {
 }
 
 // The first owner commits less than it has handled, and the next one looks up
-// the log's start.
+// the log's oldest offset.
 func (r *kafkaRig) saveAndResume() {
 	saved := callbacks.Offset{Offset: 2, Metadata: "saved"}
 	var s setup

@@ -68,7 +68,7 @@ func (l listing) result(partitions []strategy.TopicPartition, cause error) (map[
 	return l.found, errors.Join(errs...)
 }
 
-// lookUp asks each partition's leader once for the offset of a start.
+// lookUp asks each partition's leader once for the offset that at stands for.
 func (b brokers) lookUp(partitions []strategy.TopicPartition, at callbacks.Start) listing {
 	l := listing{map[strategy.TopicPartition]int64{}, map[strategy.TopicPartition]error{}}
 	byLeader := map[*sarama.Broker][]strategy.TopicPartition{}

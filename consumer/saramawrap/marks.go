@@ -9,18 +9,18 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A markingSession notes the handler's marks: the offsets that it has told
-// Sarama to commit. Sarama does not reveal them, and the Positions of OnRevoke
-// need them. It follows Sarama's rules: a mark moves only forward, and a reset
-// only back. It is safe for concurrent use.
+// A markingSession notes the handler's marks. Sarama does not reveal them, and
+// the Positions of OnRevoke need them. It follows Sarama's rules: a mark moves
+// only forward, and a reset only back. It is safe for concurrent use.
 type markingSession struct {
 	sarama.ConsumerGroupSession
 	marks table[mark]
 }
 
-// A mark holds a partition's offsets, each -1 if there is none. next mirrors
-// Sarama's mark. start is the commit, or the offset that the wrapper has set
-// since. The handler has moved the partition if the two differ.
+// A mark holds two offsets of a partition, each -1 if there is none. The field
+// next mirrors Sarama's mark. The field start is the committed offset, or the
+// offset that the wrapper has set since. The handler has moved the partition if
+// the two differ.
 type mark struct{ start, next atomic.Int64 }
 
 func (m *mark) startAt(offset int64) {
@@ -28,7 +28,7 @@ func (m *mark) startAt(offset int64) {
 	m.next.Store(offset)
 }
 
-// add starts each partition at its commit, as Sarama does.
+// add sets each partition's mark to its commit, as Sarama does.
 func (s *markingSession) add(parts []strategy.TopicPartitions, committed map[strategy.TopicPartition]callbacks.Offset) {
 	s.marks.set(parts, func(p strategy.TopicPartition) *mark {
 		m := &mark{}
@@ -60,8 +60,9 @@ func (s *markingSession) ResetOffset(topic string, partition int32, offset int64
 
 	m := s.marks.at(strategy.TopicPartition{Topic: topic, Partition: partition})
 	if m != nil && offset < m.next.Load() {
-		// Sarama may have committed past the start by now. So the position
-		// counts as moved from here on, even if it returns to the start.
+		// Sarama may have committed past the start offset by now. So the
+		// position counts as moved from here on, even if it returns to the
+		// start offset.
 		m.start.Store(-1)
 		m.next.Store(offset)
 	}

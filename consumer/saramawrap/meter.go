@@ -48,7 +48,8 @@ func (m *meter) begin(cause rejoin.Cause) {
 	m.began = cmp.Or(m.began, time.Now())
 }
 
-// sessionCauses has the ends of a session with which a rebalance begins.
+// sessionCauses maps the errors that end a session for a rebalance to the cause
+// of that rebalance.
 var sessionCauses = map[error]rejoin.Cause{
 	sarama.ErrRebalanceInProgress:          rejoin.GroupRebalances,
 	sarama.ErrUnknownMemberId:              rejoin.UnknownMember,
@@ -87,10 +88,10 @@ func (m *meter) end(generation int32) {
 
 // checkReplaced updates the metric that says whether the broker assigns the
 // group, as it does once a member uses the consumer protocol (KIP-848). If
-// mayBe is false, the caller knows that it does not.
+// mayBe is false, the caller knows that the broker does not.
 //
 // Sarama does not say who has computed an assignment. But DescribeGroups knows
-// only classic groups, and calls any other dead.
+// only classic groups, and reports any other group as dead.
 func (m *meter) checkReplaced(b brokers, mayBe bool) {
 	if m.recorder == nil {
 		return

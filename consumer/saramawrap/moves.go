@@ -19,9 +19,10 @@ import (
 )
 
 // moves decides when a session of the constructors' group adds and removes its
-// partitions. Setup adds the first ones, and Cleanup removes the last. That is
-// all in an eager group. Sarama tells a handler nothing of a cooperative
-// rebalance, but it calls the wrapper in these places, in this order:
+// partitions. Setup adds the first ones, and Cleanup removes the last. In an
+// eager group, nothing moves in between. Sarama tells a handler nothing of a
+// cooperative rebalance, but it calls the wrapper in these places, in this
+// order:
 //
 //  1. The strategy's OnAssignment learns what moves; see synced.
 //  2. Sarama waits for each revoked ConsumeClaim, and the last one removes the
@@ -38,7 +39,7 @@ type moves struct {
 	mu      sync.Mutex
 	changed sync.Cond // wakes those that wait for busy
 	wanted  []strategy.TopicPartitions
-	held    map[strategy.TopicPartition]*holding // from the start of its addition to the end of its removal
+	held    map[strategy.TopicPartition]*holding // from when its addition begins until its removal ends
 	busy    bool                                 // an addition or a removal is running
 	joining bool                                 // from a join until its assignment; own.joins is locked
 
@@ -88,8 +89,8 @@ func (m *moves) setUp(setup func() error) error {
 	return m.addLocked(setup)
 }
 
-// addLocked adds the wanted partitions that Sarama has claimed. It can set no
-// mark for any other.
+// addLocked adds the wanted partitions that Sarama has claimed. The wrapper
+// cannot set a mark for a partition that Sarama has not claimed yet.
 func (m *moves) addLocked(setup func() error) (err error) {
 	s := &m.hooks.session
 	parts := slices.DeleteFunc(partitionlist.Flatten(partitionlist.FromMap(s.raw.Claims())),
@@ -109,7 +110,7 @@ func (m *moves) addLocked(setup func() error) (err error) {
 		if start, ok := starts[p]; ok && setup == nil {
 			m.held[p].start = start.Offset
 			if s.resuming != nil {
-				m.held[p].start = s.resuming.wanted(p, nil).Offset // retention may have passed the start
+				m.held[p].start = s.resuming.wanted(p, nil).Offset // retention may have deleted that record
 			}
 		}
 	}
@@ -212,14 +213,16 @@ func (m *moves) admit(p strategy.TopicPartition) bool {
 // either case.
 //
 // Sarama does not promise the order of calls on which admit relies. So begin
-// fails if the partition has not been added, or its start has had no effect.
+// fails if the partition has not been added, or its start offset has had no
+// effect.
 func (m *moves) begin(claim sarama.ConsumerGroupClaim) (context.Context, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	p := partitionOf(claim)
 	held := m.held[p]
 
-	// Sarama looks the log up a second time if it finds the start out of range.
+	// Sarama looks the log up a second time if it finds the start offset out of
+	// range.
 	rejected := claim.InitialOffset() < 0 && m.hooks.group.lookups.of(p).count > 1
 	switch {
 	case !partitionlist.Contains(m.wanted, p):
@@ -303,10 +306,11 @@ func (m *moves) state() (joining, revoking bool) {
 }
 
 // mayLag reports whether the member may be in the generation after the one that
-// it knows. Its last join has then got no assignment, as after a failed SyncGroup,
-// and Sarama does not reveal how far that join has come. The member still has its
-// partitions there, because the join has listed them. That is not sure for a static
-// member, which stays in generations that it has not joined.
+// it knows. Its last join has then got no assignment, as after a failed
+// SyncGroup, and Sarama does not reveal how far that join has come. The member
+// still has its partitions there, because the join has listed them. That is not
+// certain for a static member, which stays in generations that it has not
+// joined.
 func (m *moves) mayLag() bool {
 	joining, _ := m.state()
 	return joining && m.hooks.group.brokers.instanceID() == nil

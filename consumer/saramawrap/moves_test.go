@@ -578,7 +578,7 @@ func TestSeededMoves(t *testing.T) {
 	}
 }
 
-// The handler fails, which would make the wrapper store the start.
+// The handler fails, which would make the wrapper store the start offset.
 func TestCooperativeLiveFeedStoresNoStart(t *testing.T) {
 	s := newSeating(t, "a", 5)
 	member := withDefaults(false)

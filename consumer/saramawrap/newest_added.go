@@ -18,8 +18,9 @@ import (
 // findAdded notes for startAdded which of the session's new partitions are added
 // to their topics. topics are the subscribed ones, as far as they are known.
 //
-// Call it before OnAssign. The other members of a new group store their starts
-// meanwhile, and those commits would make this member's partitions look added.
+// Call it before OnAssign. The other members of a new group store their start
+// offsets meanwhile, and those commits would make this member's partitions look
+// added.
 func (s *hostedSession) findAdded(topics []string, parts []strategy.TopicPartitions) {
 	m := s.member
 	ctx, cancel := context.WithTimeout(m.open, checkTimeout)
@@ -37,8 +38,8 @@ func (s *hostedSession) findAdded(topics []string, parts []strategy.TopicPartiti
 		}
 	}
 
-	// Send no request where a mark will do, or a commit is known. Partition 0
-	// is added only together with its topic.
+	// Send no request for a partition if a mark is enough, or if it is known to
+	// have a commit. Partition 0 can be added only when its topic is created.
 	var open []strategy.TopicPartition
 	for p := range callbacks.Each(parts) {
 		switch appeared := m.growth.Appeared(p, &m.evidence); {

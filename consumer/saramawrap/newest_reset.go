@@ -16,10 +16,9 @@ import (
 )
 
 // Under OffsetNewest, Sarama replaces an offset that is out of range with the
-// log's end. If retention has passed the offset, that skips the whole log. This
-// file moves such offsets to the log's start instead. A mark is the offset that
-// Sarama's session will commit for a partition. Marks that precede a claim also
-// decide where it opens.
+// log's end. If retention has deleted the record at that offset, the claim thus
+// skips the whole log. This file moves such offsets to the oldest offset
+// instead.
 
 // A clamp is the combined effect of marks and resets on a commit that is not
 // known yet. A mark raises an offset to at least its own, and a reset lowers it
@@ -33,8 +32,8 @@ func (c clamp) mark(offset int64) clamp  { return clamp{max(c.low, offset), max(
 func (c clamp) reset(offset int64) clamp { return clamp{min(c.low, offset), min(c.high, offset)} }
 func (c clamp) apply(commit int64) int64 { return min(max(commit, c.low), c.high) }
 
-// noteMove notes a mark or a reset, if it precedes the claim. A later one does not
-// affect the offset at which Sarama opens the claim.
+// noteMove notes a mark or a reset, if it precedes the claim. A later mark or
+// reset does not affect the offset at which Sarama opens the claim.
 func (s *resumingSession) noteMove(start *claimStart, move func(clamp, int64) clamp, offset int64) {
 	if start.fixed.Load() {
 		return

@@ -15,17 +15,15 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// Under OffsetNewest, a partition without a commit starts at the log's end. To
-// store that start is to commit it, so that the next session skips no records.
-// Until then it is pending. Only a program that resumes, or goes on from its
-// commits after a restart, wants that; see [resumingSession]. A mark is the
-// offset that Sarama's session will commit for a partition.
+// This file stores the pending start offsets of a [resumingSession]. It first
+// fetches the group's offsets, because a start offset must not replace a
+// commit.
 
 // lookups remembers the log ranges that Sarama has looked up to open a
 // session's claims. It tells where a claim under OffsetNewest has begun. The
-// claim's high watermark cannot, as the first fetch moves it. An attachment
-// does not see Sarama's lookups, so it notes its own. It is safe for concurrent
-// use.
+// claim's high watermark cannot tell that, because the first fetch moves it. An
+// attachment does not see Sarama's lookups, so it notes its own. It is safe for
+// concurrent use.
 type lookups struct {
 	mu   sync.Mutex
 	logs map[strategy.TopicPartition]logRange
@@ -35,8 +33,8 @@ type lookups struct {
 // once to open a claim, and a second time if the offset was out of range.
 type logRange struct {
 	start, end int64
-	count      int  // of lookups; each asks for the end, and then for the start
-	rewound    bool // the log's start stands in for its end
+	count      int  // of lookups; each asks for the end, and then for the oldest offset
+	rewound    bool // the oldest offset stands in for its end
 }
 
 func newLookups() *lookups { return &lookups{logs: map[strategy.TopicPartition]logRange{}} }
@@ -64,9 +62,9 @@ func (l *lookups) note(p strategy.TopicPartition, at, offset int64) {
 	l.logs[p] = log
 }
 
-// rewind makes a claim under OffsetNewest begin at the log's start, by treating
-// that as the log's end. The partition must have no commit, which Sarama would
-// find out of range.
+// rewind makes a claim under OffsetNewest begin at the log's oldest offset, by
+// treating that as the log's end. The partition must have no commit, which
+// Sarama would find out of range.
 func (l *lookups) rewind(p strategy.TopicPartition) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -85,10 +83,12 @@ func (l *lookups) of(p strategy.TopicPartition) logRange {
 	return l.logs[p]
 }
 
-// store stores the pending starts of the selected partitions, if the program
-// resumes in their topics. It only logs a failure, after which they stay pending.
+// store stores the pending start offsets of the selected partitions, if the
+// program resumes in their topics. It only logs a failure, after which they
+// stay pending.
 func (s *resumingSession) store(selected func(strategy.TopicPartition) bool) {
-	// write may hand starts to Sarama as marks. Have Sarama commit those.
+	// write may hand start offsets to Sarama as marks. Have Sarama commit
+	// those.
 	defer s.commitStarts()
 
 	// Do not hold up the handler's commits if there is nothing to store.
@@ -103,7 +103,7 @@ func (s *resumingSession) store(selected func(strategy.TopicPartition) bool) {
 	s.storing.Lock()
 	defer s.storing.Unlock()
 
-	// Select again, as another call may have stored some meanwhile.
+	// Select again, because another call may have stored some meanwhile.
 	err := s.write(ctx, s.storable(selected))
 	if err != nil {
 		s.log.Warn("storing start offsets failed; the next owner may skip records", "error", err)
@@ -121,15 +121,15 @@ func (s *resumingSession) storable(selected func(strategy.TopicPartition) bool) 
 	return parts
 }
 
-// isStorableLocked reports whether a start is pending, and cannot overtake a
-// transaction. Without automatic commits, a handler may be committing one for
-// any partition whose records it is working on.
+// isStorableLocked reports whether a start offset is pending, and cannot
+// overtake a transaction. Without automatic commits, a handler may be
+// committing a transaction for any partition whose records it is working on.
 func (s *resumingSession) isStorableLocked(start *claimStart) bool {
 	return start.pending && (s.autoCommits() || start.returned || !start.hasRecords())
 }
 
-// write stores the starts of those partitions that have no commit. The caller
-// holds storing.
+// write stores the start offsets of those partitions that have no commit. The
+// caller holds storing.
 func (s *resumingSession) write(ctx context.Context, parts []strategy.TopicPartition) error {
 	if len(parts) == 0 {
 		return nil
@@ -151,7 +151,8 @@ func (s *resumingSession) write(ctx context.Context, parts []strategy.TopicParti
 		return err
 	}
 
-	// A start that the coordinator has refused stays pending, for a later call.
+	// A start offset that the coordinator has refused stays pending, for a
+	// later call.
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for p := range starts {
@@ -198,8 +199,8 @@ func (m *member) fetchTopics(
 	return found, nil
 }
 
-// decideStarts decides on each start, given the group's offsets. It returns
-// those that the caller must commit in a request of its own.
+// decideStarts decides on each start offset, given the group's offsets. It
+// returns those that the caller must commit in a request of its own.
 func (s *resumingSession) decideStarts(
 	parts []strategy.TopicPartition, found map[strategy.TopicPartition]callbacks.Offset,
 ) map[strategy.TopicPartition]callbacks.Offset {
@@ -211,13 +212,15 @@ func (s *resumingSession) decideStarts(
 		switch committed := commitOf(found, p).Offset; {
 		case start == nil: // the partition was removed during the fetch
 		case committed == inTransaction, !s.isStorableLocked(start), !s.evidence.Resumes(p.Topic):
-			// It could undo a transaction, or the program may want only new
-			// records. It stays pending, as either can change.
+			// Storing the start offset could undo a transaction, or the program
+			// may want only new records. The start offset stays pending,
+			// because either can change.
 		case committed >= 0:
 			start.pending = false // the next owner resumes at that commit
 		case s.autoCommits():
 			// A request of the wrapper could replace a mark that Sarama has
-			// committed since the fetch. A mark cannot.
+			// committed since the fetch. Giving Sarama the start offset as a
+			// mark cannot do that.
 			s.markStartLocked(p, start)
 		default:
 			// Sarama's Commit would also commit the handler's marks.

@@ -170,7 +170,7 @@ func TestQuietPartitionOfATopicWithCommits(t *testing.T) {
 	r.expectCommits(5, 5)
 }
 
-// Sarama's first fetch moves the claim's high watermark past the start.
+// Sarama's first fetch moves the claim's high watermark past the start offset.
 func TestStartIsWhereSaramaBegan(t *testing.T) {
 	r := newRig(t, 1, 5)
 	n := r.newcomer(true)

@@ -24,9 +24,9 @@ var errJoinAgain = errors.New("saramawrap: joining again")
 // and decides what each join sends.
 //
 // In a stable group, Kafka rebalances for any join of the leader, but for a
-// follower's only if its subscription has changed, user data included. So a
-// follower repeats its last user data to avoid a rebalance, and changes it to
-// get one.
+// follower's join only if its subscription has changed, user data included. So
+// a follower repeats its last user data to avoid a rebalance, and changes the
+// data to cause a rebalance.
 //
 // Any goroutine may use requested, rebalance and moves. The other fields change
 // only within Sarama's Consume, which holds Sarama's lock.
@@ -202,9 +202,10 @@ func (o *offers) beforeJoin(caller sarama.BalanceStrategy) {
 // joining describes the next join. The leader needs the member's last
 // generation, which goes into the user data if the subscription lacks it.
 //
-// Sarama's eager subscriptions always lack it. A cooperative join names it only
-// within a session, as Sarama's does. Otherwise each new session of a follower
-// would change its user data, and rebalance the group.
+// Sarama's eager subscriptions always lack the generation. A cooperative join
+// names the generation only within a session, as Sarama's does. Otherwise each
+// new session of a follower would change its user data, and rebalance the
+// group.
 func (o *offers) joining(topics []string) host.Joining {
 	continues := o.session != nil && o.session.Context().Err() == nil
 	undated := !o.cooperative || continues && subscriptionLacksGeneration(o.brokers.client.Config())

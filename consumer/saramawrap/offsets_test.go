@@ -78,7 +78,7 @@ func TestReadingBeginsAtTheStartFromOnAssign(t *testing.T) {
 	}
 }
 
-// A start that cannot be looked up must not become the committed offset.
+// A start offset that cannot be looked up must not become the committed offset.
 func TestStartLookupFails(t *testing.T) {
 	r := newRig(t, 1, 3)
 	embeddedtest.Inject(t, r.cluster.Fake(),

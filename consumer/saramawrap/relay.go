@@ -17,10 +17,11 @@ import (
 // the rebalance timeout, and a lag rule asks for one rebalance after another. A
 // revoked claim does the same, and its handler has no context to watch.
 //
-// Records cannot be taken back from a channel, because the handler could receive
-// a later one meanwhile, and mark it. Nor can the channel do without a buffer,
-// from which handlers collect their batches. So a relay fills a channel of its
-// own only as far as the handler empties it at a time.
+// Records cannot be taken back from a channel, because the handler could
+// receive a later one meanwhile, and mark it. Nor can the channel do without a
+// buffer, from which handlers collect their batches. So a relay has a channel
+// of its own, and keeps only about twice as many records in it as the handler
+// takes at a time.
 
 const (
 	// relayTick is how soon a relay looks again at a handler that is behind.
@@ -47,7 +48,8 @@ func (all *assignors) handle(
 	return handler.ConsumeClaim(session, startRelay(ctx, claim))
 }
 
-// A relay is a claim that passes on the records of Sarama's, until ctx ends.
+// A relay is a claim that passes on the records of Sarama's claim, until ctx
+// ends.
 type relay struct {
 	sarama.ConsumerGroupClaim
 	ctx      context.Context

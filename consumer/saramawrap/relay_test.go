@@ -181,7 +181,8 @@ func TestRelayGivesASelectNoNilRecord(t *testing.T) {
 	}
 }
 
-// A drainer marks records from the log's start, and stops after the last one.
+// A drainer marks records from the log's oldest offset, and stops after the
+// last one.
 type drainer struct {
 	printer
 	left atomic.Int64

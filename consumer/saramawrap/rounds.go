@@ -17,9 +17,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A round is one JoinGroup and SyncGroup of all members. A cooperative move takes
-// two: the first revokes the partition, and the second gives it to its new owner.
-// This file starts a round, and waits for one.
+// This file starts a round within a cooperative session, and waits for a round
+// to begin.
 
 // awaitRound sends heartbeats until a round has begun. They become rarer as time
 // passes, so that they add at most a tenth to the wait.
@@ -50,8 +49,8 @@ func (b brokers) awaitSecondRound(ctx context.Context, member callbacks.Event) b
 }
 
 // isRoundDue reports whether a round has begun, or the leader has withheld a
-// partition, whose owner then starts one. The group's description shows that,
-// whichever client leads.
+// partition, whose owner then starts a round. The group's description shows
+// that, whichever client leads.
 func (b brokers) isRoundDue(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, b.client.Config().Consumer.Group.Session.Timeout/10)
 	defer cancel()
@@ -123,7 +122,7 @@ func (m *member) sendGuest(
 		return named.Err
 	}
 
-	// The second join has no response until the guest leaves, unless it fails.
+	// The second join gets no response until the guest leaves, unless it fails.
 	ctx, refuse := context.WithCancelCause(ctx)
 	defer refuse(nil)
 	join.MemberId = named.MemberId

@@ -15,15 +15,14 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A start is the position at which OnAssign wants a partition to be read. A
-// mark is the offset that Sarama's session will commit for a partition. Sarama
-// opens the partition's claim there too, so a start is applied by moving the
+// This file applies the start offsets that OnAssign sets. Sarama opens a claim
+// at the partition's mark, so the wrapper applies a start offset by moving the
 // mark.
 
-// applyStarts turns the starts that OnAssign has set into offsets, the only
-// kind that Sarama's session takes, and moves the marks there. With AutoCommit,
-// Sarama commits its marks even if Setup fails, so applyStarts moves none
-// unless it finds all. It returns the offsets.
+// applyStarts turns each [callbacks.Start] that OnAssign has set into a number,
+// because Sarama's session takes only numbers, and moves the marks there. With
+// AutoCommit, Sarama commits its marks even if Setup fails. So applyStarts
+// moves no mark unless it has found all offsets. It returns the offsets.
 func (o *ownership) applyStarts(
 	ctx context.Context, starts map[strategy.TopicPartition]callbacks.Start,
 	committed map[strategy.TopicPartition]callbacks.Offset,
@@ -47,8 +46,8 @@ func (o *ownership) applyStarts(
 		}
 	}
 
-	// An offset that was given as a number may be before the log. One that was
-	// just looked up needs no check.
+	// An offset that was given as a number may be before the log. An offset
+	// that was just looked up needs no check.
 	o.resumeDeferred(starts, committed, given)
 	unchecked := o.raiseToLogStarts(ctx, given)
 	o.noteUnchecked(unchecked, given, committed)
@@ -71,8 +70,8 @@ func (o *ownership) moveMarks(
 			// moveTo would make Sarama commit the unchanged offset later, which
 			// could undo a transaction's commit. MarkOffset does nothing if
 			// Sarama has this offset. It is needed if the commit arrived
-			// between Sarama's fetch and the wrapper's, as Sarama then has an
-			// earlier one.
+			// between Sarama's fetch and the wrapper's, because Sarama then has
+			// an earlier one.
 			o.session.MarkOffset(p.Topic, p.Partition, offset, found.Metadata)
 			continue
 		}
@@ -88,9 +87,9 @@ func (o *ownership) moveMarks(
 	return starts
 }
 
-// findStarts looks up the offsets of a start, such as the log's end, and adds
-// them to found. It waits for missing leaders until the session ends, the
-// member closes or ctx's deadline passes.
+// findStarts looks up the offsets that start stands for, such as the log's end,
+// and adds them to found. It waits for missing leaders until the session ends,
+// the member closes or ctx's deadline passes.
 func (o *ownership) findStarts(
 	ctx context.Context, partitions []strategy.TopicPartition, start callbacks.Start,
 	found map[strategy.TopicPartition]int64,
@@ -126,8 +125,8 @@ const checkTimeout = 2 * time.Second
 var earliest, latest = callbacks.Start{From: callbacks.FromEarliest}, callbacks.Start{From: callbacks.FromLatest}
 
 // raiseToLogStarts raises the offsets that retention has removed to their log's
-// start, in place. Sarama would replace them by Offsets.Initial, and so could
-// skip the whole log. It returns the partitions that it could not check.
+// oldest offset, in place. Sarama would replace them by Offsets.Initial, and so
+// could skip the whole log. It returns the partitions that it could not check.
 func (o *ownership) raiseToLogStarts(
 	ctx context.Context, offsets map[strategy.TopicPartition]int64,
 ) (unchecked []strategy.TopicPartition) {
@@ -152,8 +151,9 @@ func (o *ownership) raiseToLogStarts(
 	return unchecked
 }
 
-// listLogStarts returns the logs' start offsets. It leaves out partitions whose
-// leaders are missing or slow, as those would hold up the whole session.
+// listLogStarts returns the oldest offset of each partition. It leaves out
+// partitions whose leaders are missing or slow, because those would hold up the
+// whole session.
 func (o *ownership) listLogStarts(
 	ctx context.Context, partitions []strategy.TopicPartition,
 ) (map[strategy.TopicPartition]int64, error) {
@@ -163,7 +163,7 @@ func (o *ownership) listLogStarts(
 	led := o.brokers.withLeaders(partitions)
 
 	// Without ResetInvalidOffsets, a claim before the log never opens, so it
-	// cannot check its own start. Then the lookup is worth its retries.
+	// cannot check its own start offset. Then the lookup is worth its retries.
 	if !o.config.Consumer.Group.ResetInvalidOffsets {
 		return o.brokers.listOffsets(ctx, led, earliest)
 	}
@@ -175,7 +175,7 @@ func (o *ownership) listLogStarts(
 
 // refreshLeaders refreshes the metadata of an [Attachment]'s client, which no
 // group uses. Sarama's Consume does that only for the group's own client. It
-// ignores a failure, which at worst leaves starts unchecked.
+// ignores a failure, which at worst leaves start offsets unchecked.
 func (o *ownership) refreshLeaders(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()
@@ -194,7 +194,7 @@ func (b brokers) withLeaders(partitions []strategy.TopicPartition) []strategy.To
 	})
 }
 
-// raise returns the later offset, and warns if that is the log's start.
+// raise returns the later offset, and warns if that is the log's oldest offset.
 func (m *member) raise(p strategy.TopicPartition, start, logStart int64) int64 {
 	if start < logStart {
 		m.log.Warn("a start is before the log; reading from the log's start",
@@ -203,10 +203,12 @@ func (m *member) raise(p strategy.TopicPartition, start, logStart int64) int64 {
 	return max(start, logStart)
 }
 
-// An uncheckedStart is a start from OnAssign that may be before the log, as its
-// leader has not responded. Sarama commits it all the same, and another client
-// could then fail or skip the backlog. So if its claim never opens, it is taken
-// back when the partition is removed, and applied after the member's next OnAssign.
+// An uncheckedStart is a start offset from OnAssign that may be before the log,
+// because the partition's leader has not responded to the check. Sarama commits
+// the offset all the same, and another client could then fail or skip the
+// backlog. So if the claim never opens, the wrapper puts the earlier commit
+// back when the partition is removed. It applies the start offset again after
+// the member's next OnAssign.
 type uncheckedStart struct {
 	start  int64
 	commit callbacks.Offset // that it has replaced; its Offset is -1 if there was none
@@ -220,8 +222,8 @@ func commitOf(committed map[strategy.TopicPartition]callbacks.Offset, p strategy
 	return callbacks.Offset{Offset: -1}
 }
 
-// resumeDeferred adds the deferred starts to given, unless OnAssign or another
-// commit has replaced them.
+// resumeDeferred adds the deferred start offsets to given, unless OnAssign or
+// another commit has replaced them.
 func (o *ownership) resumeDeferred(
 	starts map[strategy.TopicPartition]callbacks.Start, committed map[strategy.TopicPartition]callbacks.Offset,
 	given map[strategy.TopicPartition]int64,
@@ -237,8 +239,8 @@ func (o *ownership) resumeDeferred(
 	clear(o.deferred)
 }
 
-// noteUnchecked remembers the partitions' starts, and the commits that they
-// replace, for deferUnchecked.
+// noteUnchecked remembers the partitions' start offsets, and the commits that
+// they replace, for deferUnchecked.
 func (o *ownership) noteUnchecked(
 	partitions []strategy.TopicPartition, given map[strategy.TopicPartition]int64,
 	committed map[strategy.TopicPartition]callbacks.Offset,
@@ -256,9 +258,9 @@ func (o *ownership) noteChecked(p strategy.TopicPartition) {
 	delete(o.unchecked, p)
 }
 
-// deferUnchecked takes back the unchecked starts of partitions whose claims have
-// never opened, and keeps them for the next OnAssign. Sarama's last commit then
-// restores the earlier offsets.
+// deferUnchecked takes back the unchecked start offsets of partitions whose
+// claims have never opened, and keeps them for the next OnAssign. Sarama's last
+// commit then restores the earlier offsets.
 func (o *ownership) deferUnchecked(parts []strategy.TopicPartitions) {
 	o.mu.Lock()
 	defer o.mu.Unlock()

@@ -38,8 +38,8 @@ func startingFrom(start callbacks.Start) setup {
 	return s
 }
 
-// onlyAtFirst sets starts only in the first session, so the next ones depend on
-// the commit.
+// onlyAtFirst sets start offsets only in the first session, so the next ones
+// depend on the commit.
 func onlyAtFirst(s setup) setup {
 	var started atomic.Bool
 	first := s.Callbacks
@@ -62,8 +62,8 @@ func (a *app) expectLogStart() {
 	}
 }
 
-// The start is 5, and the log begins at 8. The commit is before the start, at
-// it, or in the log.
+// The start offset is 5, and the log begins at 8. The commit is before the
+// start offset, at it, or in the log.
 func TestStartBeforeTheLog(t *testing.T) {
 	for _, committed := range []int64{3, 5, 9} {
 		t.Run(fmt.Sprint("commit at ", committed), func(t *testing.T) {
@@ -96,7 +96,7 @@ func TestUncheckedStartBeforeTheLog(t *testing.T) {
 	})
 }
 
-// Sarama commits a start at once, and would skip the backlog from there.
+// Sarama commits a start offset at once, and would skip the backlog from there.
 func TestUncheckedStartOutlivesItsSessions(t *testing.T) {
 	for _, committed := range []int64{-1, 3, 9} {
 		t.Run(fmt.Sprint("commit at ", committed), func(t *testing.T) {
@@ -128,8 +128,8 @@ func TestUncheckedStartOutlivesItsSessions(t *testing.T) {
 	}
 }
 
-// The first session ends before its claim opens, so its start, 5, is unchecked.
-// It must not come back once the application has chosen offset 9.
+// The first session ends before its claim opens, so its start offset, 5, is
+// unchecked. It must not come back once the application has chosen offset 9.
 func TestUncheckedStartYieldsToALaterChoice(t *testing.T) {
 	for name, choose := range map[string]func(s *setup, sessions *atomic.Int32){
 		"mark in the first Setup": func(s *setup, sessions *atomic.Int32) {
@@ -172,8 +172,8 @@ func TestUncheckedStartYieldsToALaterChoice(t *testing.T) {
 	}
 }
 
-// The log reaches the start just after Sarama has found it out of range: it
-// grows from 10 records to 15, and the start is 12.
+// The log reaches the start offset just after Sarama has found it out of range:
+// it grows from 10 records to 15, and the start offset is 12.
 func TestStartAtTheGrowingEnd(t *testing.T) {
 	r := newRig(t, 1, 10)
 	var lookups atomic.Int32
@@ -194,7 +194,7 @@ func TestStartAtTheGrowingEnd(t *testing.T) {
 }
 
 // Without ResetInvalidOffsets, a claim before the log never opens, so it could
-// not check its own start.
+// not check its own start offset.
 func TestCheckIsRetriedWithoutResetInvalidOffsets(t *testing.T) {
 	r := newRig(t, 1, 10)
 	r.must(r.cluster.Fake().DeleteRecords(r.name, 0, 8))

@@ -19,9 +19,6 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// An attachment serves the members that a library creates, with a Sarama client
-// of its own; see [Attachment].
-
 // isCooperative reports whether Sarama would rebalance cooperatively with the
 // configured strategies.
 func isCooperative(config *sarama.Config) bool {
@@ -62,8 +59,8 @@ func (o *Options) newAssignors(b brokers) (*assignors, error) {
 	all := &assignors{brokers: b, meter: &meter{recorder: record.From(o.Metrics), log: o.logger(b.group)}}
 	all.relays = cooperative && o.Callbacks != nil
 
-	// The user data of "sticky" has no room for a rack. That is no fault of the
-	// default, which is then left out.
+	// The user data of "sticky" has no room for a rack. Only an explicit Rack
+	// is an error. The default, Sarama's RackID, is left out.
 	list := o.assignorsFor(config)
 	isSticky := func(a strategy.Assignor) bool { return a.Name() == protocol.StickyName }
 	if o.Rack != "" && slices.ContainsFunc(list, isSticky) {
@@ -158,8 +155,9 @@ func (all *assignors) checkReplaced(a *sarama.ConsumerGroupMemberAssignment, led
 		return
 	}
 
-	// An assignment that the broker has computed has no user data. So a leader,
-	// or a follower that has got some, need not ask.
+	// An assignment that the broker has computed has no user data. So a leader
+	// need not ask the coordinator, and neither does a follower that has got
+	// user data.
 	all.mayBeReplaced.Store(!led && len(a.UserData) == 0)
 	all.meter.checkReplaced(all.brokers, all.mayBeReplaced.Load())
 }
@@ -171,8 +169,9 @@ func subscriptionLacksGeneration(config *sarama.Config) bool {
 }
 
 // subscriptionRack returns the rack that Sarama puts into its subscriptions.
-// The leader includes it in a static member's checksum. If the member did not,
-// each of its restarts would look like a change, and cause a rebalance.
+// The leader includes that rack in a static member's checksum. If the member
+// left it out, each of its restarts would look like a change, and cause a
+// rebalance.
 func subscriptionRack(config *sarama.Config) string {
 	if !config.Version.IsAtLeast(sarama.V3_5_0_0) {
 		return ""
@@ -181,8 +180,8 @@ func subscriptionRack(config *sarama.Config) string {
 }
 
 // bridges returns the configured strategies that a member offers after those of
-// its assignors, if it has any. It leaves out names that are offered already, as
-// Sarama finds the chosen strategy by its name.
+// its assignors, if it has any. It leaves out names that are offered already,
+// because Sarama finds the chosen strategy by its name.
 func (o *Options) bridges(all *assignors, offered []sarama.BalanceStrategy) (list []bridge) {
 	if !o.Bridge && len(o.Assignors) > 0 {
 		return nil
@@ -226,8 +225,8 @@ func (b bridge) SupportedProtocols() []sarama.RebalanceProtocol {
 }
 
 // ownData returns the user data that the strategy itself provides, if any.
-// Sarama prefers it to that of the last assignment, and that to the static
-// data. The bridges keep this order.
+// Sarama sends that data if there is any, or else the data of the last
+// assignment, or else the static data. The bridges keep this order.
 func (b bridge) ownData(topics []string) (data []byte, ok bool) {
 	provider, ok := b.BalanceStrategy.(sarama.SubscriptionUserDataBalanceStrategy)
 	if !ok {

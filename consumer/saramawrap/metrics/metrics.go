@@ -4,9 +4,9 @@
 //	prometheus.MustRegister(m)
 //	options.Metrics = m
 //
-// They are the consumer's metrics of assignors, policies, signals, rebalances and
-// callbacks, under the same names; see docs/reference/metrics.md. Package
-// plugin/metrics has those of plugins.
+// The metrics cover assignors, policies, signals, rebalances and callbacks.
+// They have the same names as those of package consumer; see
+// docs/reference/metrics.md. Package plugin/metrics has the metrics of plugins.
 package metrics
 
 import (

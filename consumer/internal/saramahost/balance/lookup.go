@@ -16,8 +16,8 @@ import (
 )
 
 // ErrLookup means that the leader could not look up an input that the assignor
-// declares. It computes no assignment then, because nothing would correct one
-// that lacks the input.
+// declares. The leader then computes no assignment, because nothing would later
+// correct an assignment that was made without the input.
 var ErrLookup = errors.New("the assignor needs an input whose lookup failed")
 
 // errNotListed stands for the state "Dead". Kafka reports it for a new group

@@ -94,8 +94,8 @@ func (s *Strategy) setRacks(topics []strategy.Topic, refresh bool) (failure erro
 	return failure
 }
 
-// listBrokers asks for the cluster's brokers. It names a topic, or the response
-// would have all.
+// listBrokers asks for the cluster's brokers. It names a topic, because the
+// response would otherwise list all topics.
 func listBrokers(client sarama.Client, topic string) ([]*sarama.Broker, error) {
 	broker := client.LeastLoadedBroker()
 	if broker == nil {

@@ -1,5 +1,9 @@
 // Package balance runs an assignor as a strategy of Sarama's own consumer
 // group.
+//
+// A plan is Sarama's name for the assignment that the leader computes. A lookup
+// fetches an input that Sarama does not pass to a strategy: the members'
+// instance IDs, or the racks of partitions.
 package balance
 
 import (

@@ -43,8 +43,8 @@ func (b *buffer) offer(m *sarama.ConsumerMessage, offset int64) bool {
 	}
 }
 
-// await sends the record that was last offered. It returns false if the channel
-// named stop is closed first.
+// await sends the record that was last passed to offer. It returns false if the
+// channel named stop is closed first.
 func (b *buffer) await(m *sarama.ConsumerMessage, stop <-chan struct{}) bool {
 	select {
 	case b.messages <- m:

@@ -30,7 +30,7 @@ func (s *Sessions) Callbacks(app callbacks.Callbacks) callbacks.Callbacks {
 	return callbacks.Chain(first, callbacks.Funcs{OnAssign: assigned, OnRevoke: s.revoked, OnLost: s.lost})
 }
 
-// application wraps the application's callbacks. It saves the start positions
+// application wraps the application's callbacks. It saves the start offsets
 // that OnAssign sets, because later callbacks in the chain cannot read them.
 type application struct {
 	callbacks.Callbacks
@@ -65,8 +65,9 @@ func (a *application) Assigned(ctx context.Context, assigned *callbacks.Assignme
 }
 
 // Revoked runs after the final commit of marked offsets. If the partitions were
-// lost during that commit, it reports a loss instead. So it does for a claim that
-// is stuck, whose state OnRevoke would save in the middle of a record.
+// lost during that commit, it reports a loss instead. It also reports a loss
+// for a claim that is stuck, whose state OnRevoke would save in the middle of a
+// record.
 func (a *application) Revoked(ctx context.Context, r *callbacks.Revocation) error {
 	if assignment.WasLost(ctx) {
 		return assignment.LoseInstead(ctx, a.Callbacks, r, a.sessions.member.Loop.LossReason())

@@ -73,7 +73,7 @@ func (s *Sessions) commitError(err error) error {
 }
 
 // failureLifetime is how long a failure is reported unless it is repeated. A
-// handler that marks no offsets gives no other sign of its recovery.
+// handler that marks no offsets has no other way to show that it has recovered.
 const failureLifetime = time.Minute
 
 // A failure is an error that ConsumeClaim has returned.

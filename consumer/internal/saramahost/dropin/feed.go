@@ -25,7 +25,7 @@ type feed struct {
 	// The feed's own lock guards these fields.
 	sync.Mutex
 	mark      markedOffset
-	start     callbacks.Start // the position to read from if no offset is marked
+	start     callbacks.Start // where to read from if no offset is marked
 	marker    *groupSession   // the session that may change the mark, or nil
 	committed int64           // the committed offset when start was chosen, or -1
 	initial   int64           // InitialOffset if no offset is marked

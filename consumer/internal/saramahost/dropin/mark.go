@@ -9,7 +9,7 @@ import (
 	"github.com/assignkit/assignkit/consumer/internal/partition"
 )
 
-// initialOffset converts a start position to a Sarama initial offset.
+// initialOffset converts a start offset to a Sarama initial offset.
 func initialOffset(s callbacks.Start) int64 {
 	switch s.From {
 	case callbacks.FromOffset:
@@ -25,11 +25,11 @@ func initialOffset(s callbacks.Start) int64 {
 type markedOffset struct {
 	Offset   int64 // negative if no offset is marked
 	Metadata string
-	Moved    bool // reading resumes at this offset instead of the feed's start
+	Moved    bool // reading resumes at this offset instead of the feed's start offset
 	Dirty    bool // the mark is not committed yet
 }
 
-// markAt returns the mark of a partition that begins at a start position.
+// markAt returns the mark of a partition that begins at a start offset.
 func markAt(start callbacks.Start) markedOffset {
 	return markedOffset{Offset: max(none, initialOffset(start))}
 }

@@ -57,7 +57,7 @@ type Member struct {
 
 	Quit   func(reason string) // leaves the group at once, even as a static member
 	GiveUp func(patient bool)  // ends a shutdown that only waits for an unreachable coordinator
-	// Began records where the log ended when a claim resolved its start.
+	// Began records where the log ended when a claim resolved its start offset.
 	Began         func(p strategy.TopicPartition, offset int64, leaderEpoch int32)
 	SetSeeds      func(addrs []string)
 	TopicProblems func() []error

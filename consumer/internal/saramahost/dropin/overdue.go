@@ -22,7 +22,7 @@ const consumerProtocolShare = 0.98
 
 // await waits until the claims of some partitions have returned. If their
 // session has ended, it also waits for Cleanup. If that takes too long, the
-// member leaves the group, as a Sarama member would not rejoin either.
+// member leaves the group, because a Sarama member would not rejoin either.
 func (s *Sessions) await(ctx context.Context, session *groupSession, feeds []*feed, lost bool) {
 	began := time.Now()
 	share := sessionShare

@@ -96,7 +96,7 @@ func (s *Sessions) addFeedLocked(p strategy.TopicPartition, a *callbacks.Assignm
 	f.stale = f.byDefault && a.Refused[p] != nil
 
 	// Decide now. A claim can wait long for its leader, while the member stores
-	// the starts of the other partitions.
+	// the start offsets of the other partitions.
 	atEnd := f.byDefault && f.start.From == callbacks.FromLatest
 	f.followsOffset = atEnd && s.member.Starts.FollowsOffset(p, func(partition int32) bool {
 		_, own := a.Committed[strategy.TopicPartition{Topic: p.Topic, Partition: partition}]

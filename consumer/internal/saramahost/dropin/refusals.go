@@ -145,7 +145,8 @@ func (s *Sessions) setJoining(j *joining) {
 }
 
 // A patience is the most that Sarama spends on a failing request: its attempts,
-// and its sleep between them. Both are floats, as a retry count may be MaxInt.
+// and its sleep between them. Both are floats, because a retry count may be
+// MaxInt.
 type patience struct{ attempts, seconds float64 }
 
 // offsetsTopicWait is how many seconds Sarama sleeps after each lookup of the

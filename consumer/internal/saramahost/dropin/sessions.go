@@ -5,13 +5,23 @@
 // The member's rebalance callbacks add and remove partitions, end the session,
 // and wait for it. A member whose session does not finish leaves the group.
 //
+// The comments of this package use these terms:
+//
+//   - A claim is one call of ConsumeClaim, which reads one partition.
+//   - A feed is the state of a partition for as long as the member owns it,
+//     which can be several sessions.
+//   - A mark is the offset that the handler has set with MarkMessage,
+//     MarkOffset or ResetOffset. The session commits it.
+//   - A start offset is the offset at which a claim begins to read. To store it
+//     is to commit it; package resume says when that happens.
+//
 // These invariants hold:
 //
 //   - There is at most one session. Its Cleanup runs after its claims have
 //     ended.
 //   - Only the session that claims a partition can change its marked offset,
 //     except that a log truncation lowers it.
-//   - A claim's start is resolved after Setup and before ConsumeClaim.
+//   - A claim's start offset is resolved after Setup and before ConsumeClaim.
 //   - A claim receives its records in order and without gaps.
 //   - A partition is paused unless ConsumeClaim reads it.
 //

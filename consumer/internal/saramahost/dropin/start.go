@@ -16,8 +16,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// seek moves the partition to the claim's start, and returns that start. It
-// keeps the current fetch and its records if they begin there.
+// seek moves the partition to the claim's start offset, and returns that start
+// offset. It keeps the current fetch and its records if they begin there.
 func (c *claim) seek(current *fetch.Partition, openedAt callbacks.Start, commits, added bool) callbacks.Start {
 	f := c.feed
 	f.sending.Lock()
@@ -27,7 +27,7 @@ func (c *claim) seek(current *fetch.Partition, openedAt callbacks.Start, commits
 
 	if f.position.From == callbacks.FromCommitted && current != nil {
 		f.position = openedAt
-		if f.byDefault { // the worker knows whether the group has stored a start
+		if f.byDefault { // the worker knows whether the group has stored a start offset
 			f.start = openedAt
 		}
 	}
@@ -153,8 +153,8 @@ func (f *feed) adopt(offsets partition.Offsets) {
 	f.mark = markedOffset{Offset: max(none, f.initial), Metadata: metadata}
 }
 
-// open positions the partition, and waits until its start and its end are
-// known. It returns nil if the claim ends first.
+// open positions the partition, and waits until its start offset and its end
+// are known. It returns nil if the claim ends first.
 func (c *claim) open() error {
 	feed := c.feed
 	sessions := c.session.parent
@@ -170,7 +170,7 @@ func (c *claim) open() error {
 		return current != nil
 	}
 
-	// With a mark, the worker need not have found its own start.
+	// With a mark, the worker need not have found its own start offset.
 	ready := wait.Until(c.ctx, func() bool { return fetching() || worker != nil && feed.marked().Moved })
 	if !ready || wait.Closed(c.ctx.Done()) {
 		return nil
@@ -209,15 +209,15 @@ func (c *claim) open() error {
 
 	c.noteStart(start, first, state)
 	if isRefusal(state.Err) {
-		// No fetch response has checked the start, so the claim does it.
+		// No fetch response has checked the start offset, so the claim does it.
 		return c.checkRange()
 	}
 	return nil
 }
 
 // isAdded reports whether a partition that would start at the log's end is
-// added, by the rule in package resume. The member has already given a start to
-// those that it saw appear while it was running.
+// added, by the rule in package resume. The member has already given a start
+// offset to those that it saw appear while it was running.
 func (c *claim) isAdded() bool {
 	f, sessions := c.feed, c.session.parent
 	f.Lock()
@@ -232,7 +232,7 @@ func (c *claim) isAdded() bool {
 }
 
 // checkRange looks up both ends of a log that cannot be fetched at present, and
-// checks the claim's start against them.
+// checks the claim's start offset against them.
 func (c *claim) checkRange() error {
 	opts := &c.session.parent.opts
 	end, err := c.lookUp(sarama.OffsetNewest)
@@ -268,8 +268,9 @@ func (c *claim) checkRange() error {
 	return nil
 }
 
-// resetTo returns the end of the log that replaces a start that is out of
-// range. A start that retention has passed skips no record that is left.
+// resetTo returns the end of the log that replaces a start offset that is out
+// of range. A start offset that retention has passed skips no record that is
+// left.
 func (c *claim) resetTo(end int64) int64 {
 	if c.began < end {
 		return sarama.OffsetOldest
@@ -350,8 +351,8 @@ func (c *claim) noteStop(panicked bool) {
 	}
 }
 
-// storeTime limits how long a handler waits for its starts. The member goes on
-// trying afterwards, and reports the starts that it gives up.
+// storeTime limits how long a handler waits for its start offsets. The member
+// goes on trying afterwards, and reports the start offsets that it gives up.
 const storeTime = 2 * time.Second
 
 // beforeFirstMark precedes the first mark of a partition.
@@ -363,8 +364,8 @@ func (s *groupSession) beforeFirstMark(f *feed) {
 	}
 }
 
-// storeAfterFailure stores the starts before the failure is reported, on which
-// the program may exit.
+// storeAfterFailure stores the start offsets before the failure is reported, on
+// which the program may exit.
 func (c *claim) storeAfterFailure() {
 	sessions := c.session.parent
 	sessions.member.Starts.Resumes(c.feed.at.Topic)
@@ -373,8 +374,8 @@ func (c *claim) storeAfterFailure() {
 	c.session.storeStarts(c.ctx, func(f *feed) bool { return f == c.feed || sessions.member.AutoCommit })
 }
 
-// storeStarts stores the starts that are due. The function idle selects the
-// partitions for which the handler surely commits no transaction meanwhile.
+// storeStarts stores the start offsets that are due. The function idle selects
+// the partitions for which the handler surely commits no transaction meanwhile.
 // Those that are being revoked are left to their revocation.
 func (s *groupSession) storeStarts(ctx context.Context, idle func(*feed) bool) {
 	var parts, idleParts []strategy.TopicPartition

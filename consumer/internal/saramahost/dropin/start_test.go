@@ -17,7 +17,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A starter is an eager member whose OnAssign sets the start of partition 0.
+// A starter is an eager member whose OnAssign sets the start offset of
+// partition 0.
 type starter struct {
 	*testMember
 	rig      *parttest.Rig

@@ -93,9 +93,10 @@ func (g *Growth) Appeared(p strategy.TopicPartition, e *Evidence) bool {
 	return s != nil && (p.Partition >= s.fresh || p.Partition >= s.first && e.Resumes(p.Topic))
 }
 
-// Predates reports whether a commit that the member has found may count as older
-// than its session. In a group's first generation, other members store their
-// starts at that very time, which would make the member's partitions look added.
+// Predates reports whether a commit that the member has found may count as
+// older than its session. In a group's first generation, other members store
+// their start offsets at that very time, which would make the member's
+// partitions look added.
 func Predates(generation int32, owned bool) bool { return owned || generation != 1 }
 
 // A ListFunc is like [callbacks.Assignment.ListOffsets], for any partitions.
@@ -104,8 +105,9 @@ type ListFunc func(
 ) (map[strategy.TopicPartition]int64, error)
 
 // Young returns the partitions whose first record is less than an hour old.
-// Pass those that have no commit, although a lower partition of their topic has
-// one. Young warns of the result, because it is a guess.
+// Pass the partitions that have no commit, although a lower partition of their
+// topic has one. Young logs a warning with the result, because the result is a
+// guess.
 func Young(
 	ctx context.Context, parts []strategy.TopicPartition, list ListFunc, log *slog.Logger,
 ) []strategy.TopicPartition {

@@ -247,7 +247,8 @@ func (s lastOnly) Plan(
 
 func (lastOnly) Name() string { return "last-only" }
 
-// The other members of a new group have been quicker to store their starts.
+// The other members of a new group have been quicker to store their start
+// offsets.
 func TestCommitsOfOthersInTheFirstGenerationProveNothing(t *testing.T) {
 	inEveryHostAndMode(t, func(p *program) {
 		p.config.Consumer.Group.Rebalance.Strategy = lastOnly{sarama.NewBalanceStrategyRange()}

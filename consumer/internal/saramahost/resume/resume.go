@@ -1,27 +1,33 @@
-// Package resume decides whether a Sarama program resumes in a topic, or wants
+// Package resume decides whether a Sarama program resumes in a topic, which
+// means that it goes on from its commits after a restart. Other programs want
 // only new records after each restart.
 //
+// A partition's start offset is the offset at which its claim begins to read.
 // Under sarama.OffsetNewest, Sarama starts a partition without a commit at the
-// log's end in every session. That skips the records that an earlier session has
-// not finished. So each host commits where such a partition has started, but
-// only for a program that resumes. Any other would read everything since that
-// start again, in every process.
+// log's end in every session. That skips the records that an earlier session
+// has not finished. So packages saramawrap and saramagroup store the start
+// offset of such a partition, which means that they commit it. They do so only
+// for a program that resumes. Any other program would never commit a later
+// offset, so every restart would read again from the stored start offset.
 //
-// A program resumes in a topic once one of these holds:
+// A program is known to resume in a topic once one of these holds:
 //
-//   - The group has a commit in it.
-//   - The handler marks an offset, and AutoCommit is on. Without it, the program
-//     may never commit its marks.
+//   - The group has a commit in the topic.
+//   - The handler marks an offset, and AutoCommit is on. Without AutoCommit, the
+//     program may never commit its marks.
 //   - ConsumeClaim panics, or returns an error while its claim is open. A later
 //     error may only say that the claim has ended.
 //
-// A library retries a record without returning an error, so its failures do not
-// show. If one runs the handler, AutoCommit takes the place of the last two signs.
+// A library retries a record without returning an error, so the handler's
+// failures cannot be seen. If a library runs the handler, the last two
+// conditions do not apply. Instead, the program counts as resuming whenever
+// AutoCommit is on.
 //
 // # Added partitions
 //
-// A partition without a commit starts at its first record if it is added. It is
-// added once one of these holds:
+// A partition without a commit starts at its first record if it is added, which
+// means that it was created after the group began to read. A partition counts
+// as added once one of these holds:
 //
 //   - The member saw it appear, or saw its topic appear. If the handler has had
 //     records of the topic, the program must also resume in it.
@@ -29,7 +35,8 @@
 //     than an hour old. A member that has just started knows no more. In a
 //     group's first generation, that lower partition must be the member's own.
 //
-// The start of an added partition is stored by the same rule as any other.
+// The start offset of an added partition is stored by the same rule as any
+// other start offset.
 package resume
 
 import "sync"
@@ -42,7 +49,7 @@ type Evidence struct {
 	topics sync.Map // the set of topics in which the program has resumed
 }
 
-// Resumes reports whether the topic's starts are to be stored.
+// Resumes reports whether the topic's start offsets are to be stored.
 func (e *Evidence) Resumes(topic string) bool {
 	_, seen := e.topics.Load(topic)
 	return seen || e.Library && e.AutoCommit
@@ -51,10 +58,11 @@ func (e *Evidence) Resumes(topic string) bool {
 // Committed notes a commit of the group.
 func (e *Evidence) Committed(topic string) { e.note(topic, true) }
 
-// Marked notes a mark, and reports whether that counts.
+// Marked notes a mark, and reports whether it shows that the program resumes.
 func (e *Evidence) Marked(topic string) bool { return e.note(topic, e.AutoCommit) }
 
-// Returned notes how ConsumeClaim has ended, and reports whether that counts.
+// Returned notes how ConsumeClaim has ended, and reports whether that shows
+// that the program resumes.
 func (e *Evidence) Returned(topic string, err error, open, panicked bool) bool {
 	return e.note(topic, !e.Library && (panicked || err != nil && open))
 }
