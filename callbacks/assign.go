@@ -145,7 +145,7 @@ func (a *Assignment) SetStart(partition strategy.TopicPartition, start Start) er
 		err = ErrNotOwned
 	}
 	if err != nil {
-		return &PartitionError{Op: "set the start of", Partition: partition, Err: err}
+		return &PartitionError{Op: "set the start offset of", Partition: partition, Err: err}
 	}
 
 	if a.starts == nil {
@@ -332,14 +332,14 @@ func (s Start) Check() error {
 	case s.From < FromCommitted || s.From > FromOffset:
 		return fmt.Errorf("invalid Start.From value %s", s.From)
 	case s.From != FromOffset && s.Offset != 0:
-		return fmt.Errorf("offset %d is set, but the start is from %s; set From to callbacks.FromOffset",
+		return fmt.Errorf("offset %d is set, but Start.From is %q; set From to callbacks.FromOffset",
 			s.Offset, s.From)
 	case s.From != FromTimestamp && !s.Time.IsZero():
-		return fmt.Errorf("a time is set, but the start is from %s; set From to callbacks.FromTimestamp", s.From)
+		return fmt.Errorf("a time is set, but Start.From is %q; set From to callbacks.FromTimestamp", s.From)
 	case s.Offset < 0:
 		return fmt.Errorf("offset %d is negative; for an end of the log, use FromLatest or FromEarliest", s.Offset)
 	case s.From == FromTimestamp && s.Time.IsZero():
-		return errors.New("the start is from a timestamp, but no time is set")
+		return errors.New("no time is set, but Start.From is FromTimestamp; set Start.Time")
 	}
 	return nil
 }
@@ -373,7 +373,7 @@ func (a *Assignment) ListOffsets(ctx context.Context, start Start) (map[strategy
 	switch {
 	case err != nil:
 	case start.From == FromCommitted || start.From == FromOffset:
-		err = fmt.Errorf("the start is from %s; use FromEarliest, FromLatest or FromTimestamp", start.From)
+		err = fmt.Errorf("Start.From is %q; use FromEarliest, FromLatest or FromTimestamp", start.From)
 	case a.isEnded():
 		err = ErrEnded
 	case a.ListOffsetsFunc == nil:

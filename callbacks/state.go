@@ -42,9 +42,10 @@ const defaultConcurrency = 8
 // A PartitionState with Save checks this under automatic commits, which include
 // Sarama's AutoCommit, and under package transact. OnAssign then fails with
 // [ErrMisconfigured] if it ends without a start offset for a partition. Any
-// callback of a [Chain] may set the start offset. In package consumer, you may
-// instead seek the partition, or pause it in order to seek later. If the value
-// does not depend on the records, set the zero [Start].
+// callback of a [Chain] may set the start offset. Where the consumer can seek,
+// which package saramawrap cannot, you may instead seek the partition, or pause
+// it in order to seek later. If the value does not depend on the records, set
+// the zero [Start].
 //
 // # Several consumers
 //
@@ -155,8 +156,9 @@ func (s *PartitionState[S]) Assigned(ctx context.Context, a *Assignment) error {
 	})
 }
 
-var errNoStart = fmt.Errorf("%w: the PartitionState has Save but no start was set, so a crash or a failed Save "+
-	"would leave committed records out of the state; save the next offset with the state, and in Load and CatchUp "+
+var errNoStart = fmt.Errorf("%w: the PartitionState has Save but no start offset was set, "+
+	"so a crash or a failed Save would leave committed records out of the state; "+
+	"save the next offset with the state, and in Load and CatchUp "+
 	"call a.SetStart(p, callbacks.Start{From: callbacks.FromOffset, Offset: next}); if the state does not depend on "+
 	"the records, call a.SetStart(p, callbacks.Start{})", ErrMisconfigured)
 

@@ -128,7 +128,7 @@ func TestNewNamesEveryInvalidSetting(t *testing.T) {
 			want: []string{
 				"Interval is 1ns", "Timeout is -1ns", "MaxAge is -1ns",
 				"Measure[0] has no name",
-				`"cpu" needs one of`,
+				`"cpu" needs exactly one of`,
 				`two signals with the name "cpu"`,
 				`report "uptime" themselves`,
 				`"lag" names a partition signal`,

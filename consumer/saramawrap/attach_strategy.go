@@ -18,7 +18,8 @@ import (
 
 // errEcho makes Sarama send the user data of the member's own last assignment,
 // as it does after any error from SubscriptionUserData.
-var errEcho = errors.New("saramawrap: several members have these topics, and each sends back what it has got")
+var errEcho = errors.New("saramawrap: several members of this process subscribe to these topics, " +
+	"so each sends the user data of its own last assignment")
 
 // A sharedStrategy runs an assignor for all members of an attachment.
 //

@@ -46,7 +46,7 @@ func TestAttachRefusesBadArguments(t *testing.T) {
 		"no config":    {addrs: addrs, group: "billing", want: "config is nil"},
 		"no group":     {addrs: addrs, config: sarama.NewConfig(), want: "group id is empty"},
 		"no addresses": {group: "billing", config: sarama.NewConfig(), want: "at least one broker"},
-		"twice":        {addrs: addrs, group: "shipping", config: taken, want: "has an attachment already"},
+		"twice":        {addrs: addrs, group: "shipping", config: taken, want: "already passed to Attach"},
 	}
 	for name, test := range tests {
 		_, err := options.Attach(test.addrs, test.group, test.config)
@@ -428,7 +428,7 @@ func TestReplacedStrategiesAreReported(t *testing.T) {
 		l.config.Consumer.Group.Rebalance.Strategy = sarama.NewBalanceStrategyRange()
 		l.start("a", setup{})
 
-		l.awaitLog(`level=ERROR msg="no member has offered the assignors"`)
+		l.awaitLog(`level=ERROR msg="the assignors are unused, because the library has not joined the group with them"`)
 	})
 }
 
@@ -451,7 +451,7 @@ func TestCallbacksWithoutAHandlerAreReported(t *testing.T) {
 
 			l.start("a", setup{})
 
-			l.awaitLog(`level=ERROR msg="the callbacks have reached no handler"`)
+			l.awaitLog(`level=ERROR msg="the callbacks are unused`)
 		})
 	}
 }

@@ -71,7 +71,7 @@ func (s *hostedSession) checkAdded(ctx context.Context, parts []strategy.TopicPa
 	m := s.member
 	found, err := m.fetchTopics(ctx, parts)
 	if err != nil {
-		m.log.Warn("looking for added partitions failed; they may skip records", "error", err)
+		m.log.Warn("checking for newly created partitions failed; their first records may be skipped", "error", err)
 
 		// A mark is right whether or not the partition has a commit.
 		for _, p := range parts {

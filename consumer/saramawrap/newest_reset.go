@@ -138,7 +138,8 @@ func (s *resumingSession) fixStarts(parts []strategy.TopicPartitions) {
 	logStarts, listErr := brokers.listOffsets(ctx, brokers.withLeaders(slices.Collect(maps.Keys(wanted))), earliest)
 	err := cmp.Or(fetchErr, listErr)
 	if err != nil {
-		s.log.Warn("checking starts against the log failed; their claims will check them", "error", err)
+		s.log.Warn("checking whether start offsets still exist failed; checking again when reading begins",
+			"error", err)
 	}
 
 	raised := false

@@ -96,8 +96,9 @@ func (o *offers) explainMismatch(err error) error {
 	for _, s := range o.strategies {
 		names = append(names, s.Name())
 	}
-	return fmt.Errorf("saramawrap: the group's members offer none of the strategies %q; if they use Sarama's, "+
-		"set Options.Bridge and configure the same, and otherwise list their assignor too: %w", names, err)
+	return fmt.Errorf("saramawrap: the group's other members offer none of this member's strategies %q; "+
+		"if they use a Sarama strategy, put it in this member's config and set Options.Bridge; "+
+		"otherwise add their assignor to Options.Assignors: %w", names, err)
 }
 
 // start starts the assignors, until ctx ends.

@@ -105,7 +105,7 @@ func TestAttachRefusesCallbacksInACooperativeGroup(t *testing.T) {
 
 	_, err := options.Attach([]string{embeddedtest.Nobody(t)}, "billing", config)
 
-	if want := "cannot hold a cooperative group's new claims"; err == nil || !strings.Contains(err.Error(), want) {
+	if want := "cannot use Callbacks with cooperative strategies"; err == nil || !strings.Contains(err.Error(), want) {
 		t.Errorf("Attach = %v, want an error with %q", err, want)
 	}
 }

@@ -102,7 +102,7 @@ func (o *ownership) findStarts(
 
 	// Lasts reports an error that no retry mends, such as a missing ACL.
 	retriable := func(err error) bool { return !transport.Lasts(err) && !errors.Is(err, sarama.ErrClosedClient) }
-	return o.retryWhile(live, "looking up starts", retriable, func(ctx context.Context) error {
+	return o.retryWhile(live, "looking up start offsets", retriable, func(ctx context.Context) error {
 		// retryWhile gives its first attempt a context without the deadline.
 		ctx, cancel := context.WithDeadline(ctx, deadline)
 		defer cancel()
@@ -145,7 +145,7 @@ func (o *ownership) raiseToLogStarts(
 	}
 
 	if len(unchecked) > 0 {
-		o.log.Warn("checking starts against the log failed; their claims will check them",
+		o.log.Warn("checking whether start offsets still exist failed; checking again when reading begins",
 			"partitions", len(unchecked), "error", cmp.Or[error](err, sarama.ErrLeaderNotAvailable))
 	}
 	return unchecked
@@ -197,7 +197,7 @@ func (b brokers) withLeaders(partitions []strategy.TopicPartition) []strategy.To
 // raise returns the later offset, and warns if that is the log's oldest offset.
 func (m *member) raise(p strategy.TopicPartition, start, logStart int64) int64 {
 	if start < logStart {
-		m.log.Warn("a start is before the log; reading from the log's start",
+		m.log.Warn("the start offset is before the oldest record; reading from the oldest record",
 			"topic", p.Topic, "partition", p.Partition, "start", start, "offset", logStart)
 	}
 	return max(start, logStart)
@@ -274,7 +274,7 @@ func (o *ownership) deferUnchecked(parts []strategy.TopicPartitions) {
 		o.deferred[p] = u
 
 		if u.start != u.commit.Offset {
-			o.log.Warn("applying a start failed; it waits for this member's next session",
+			o.log.Warn("applying a start offset failed; retrying if this member gets the partition next",
 				"topic", p.Topic, "partition", p.Partition, "start", u.start)
 			o.marks.moveTo(p, u.commit)
 		}

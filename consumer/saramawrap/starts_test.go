@@ -57,7 +57,7 @@ func (a *app) expectLogStart() {
 	a.T.Helper()
 	a.WaitRecords(2)
 	a.expectNoErrors()
-	if got, warnings := a.Handled()[0], a.logs.Count("before the log"); got != "orders-0@8" || warnings != 1 {
+	if got, warnings := a.Handled()[0], a.logs.Count("before the oldest"); got != "orders-0@8" || warnings != 1 {
 		a.T.Errorf("got %s first, and %d warnings; want orders-0@8 and one", got, warnings)
 	}
 }
@@ -315,7 +315,7 @@ func TestCommitsBeforeTheLogEndOneSession(t *testing.T) {
 
 		a.expectRecords("orders-0@9", "orders-1@9", "orders-2@9")
 		sessions := strings.Count(a.steps(), "setup")
-		if warnings := a.logs.Count("before the log"); sessions != 2 || warnings < 3 {
+		if warnings := a.logs.Count("before the oldest"); sessions != 2 || warnings < 3 {
 			t.Errorf("got %d sessions and %d warnings, want 2 and one for each partition", sessions, warnings)
 		}
 	})

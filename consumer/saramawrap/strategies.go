@@ -64,7 +64,8 @@ func (o *Options) newAssignors(b brokers) (*assignors, error) {
 	list := o.assignorsFor(config)
 	isSticky := func(a strategy.Assignor) bool { return a.Name() == protocol.StickyName }
 	if o.Rack != "" && slices.ContainsFunc(list, isSticky) {
-		return nil, fmt.Errorf("saramawrap: %w; Rack does not work with it either", host.ErrSticky)
+		return nil, fmt.Errorf(`saramawrap: Rack does not work with an assignor named "sticky" either: %w`,
+			host.ErrSticky)
 	}
 
 	var err error
@@ -140,7 +141,7 @@ func (all *assignors) rejoin(open context.Context, rebalance host.Rebalance, rea
 	// request must not cost the rebalance.
 	if all.mayBeReplaced.Load() {
 		if state, _ := all.brokers.groupStateSoon(open); state == "Dead" {
-			return errors.New("saramawrap: Rejoin cannot run the assignor, as the broker assigns the group; " +
+			return errors.New("saramawrap: Rejoin cannot run the assignor, because the broker assigns the group; " +
 				"stop the members that use group.protocol=consumer (KIP-848)")
 		}
 	}

@@ -13,7 +13,7 @@ import (
 
 // ErrSticky means that labels or a capacity are set under the protocol name
 // "sticky", whose user data cannot carry them.
-var ErrSticky = errors.New(`the protocol name "sticky" has no room for labels or a capacity; ` +
+var ErrSticky = errors.New(`an assignor named "sticky" cannot send labels or a capacity to the group's leader; ` +
 	"use another assignor, such as sticky?cooperative")
 
 // NewBlocking returns a member for another Kafka client, which runs the classic

@@ -98,7 +98,7 @@ func (c *Collector) dryRun(
 
 	if due {
 		rebalance(rejoin.SignalsChanged,
-			fmt.Sprintf("by %s, %d partitions are to move", strings.Join(stable.uses, ", "), moved))
+			fmt.Sprintf("new values of %s move %d partitions", strings.Join(stable.uses, ", "), moved))
 	}
 }
 

@@ -27,8 +27,8 @@ type MissingSignal struct {
 }
 
 var (
-	errUnmeasured = errors.New("nobody measures it; add it to the option Signals.Measure")
-	errOutdated   = errors.New("no new values came in time for Rejoin; the earlier values apply until they do")
+	errUnmeasured = errors.New("no function measures this signal; add one to the option Signals.Measure")
+	errOutdated   = errors.New("measuring the signal again for Rejoin took too long; using its earlier values")
 	errNoUptime   = errors.New(
 		"members do not report their uptime; they run an older version, or assignors that do not use it")
 )

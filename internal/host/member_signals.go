@@ -7,8 +7,8 @@ import (
 	"github.com/assignkit/assignkit/internal/group/workload"
 )
 
-var errUntimed = errors.New("only packages consumer and saramagroup time handlers for the load signals; " +
-	"use one of those, or an assignor without them")
+var errUntimed = errors.New("only packages consumer and saramagroup can measure the load signals; " +
+	"use one of those packages, or an assignor that needs no load signal")
 
 // whyNoLoad says why a member without [Options.LoadReports] lacks the load
 // signals.

@@ -11,7 +11,7 @@ import (
 )
 
 var errNoOnLost = errors.New("with manual commits, a callbacks.Funcs with OnRevoke needs OnLost, because OnRevoke " +
-	"would otherwise get losses, and could save a state whose commit then fails; " +
+	"would otherwise be called for lost partitions too, and could save a state whose commit then fails; " +
 	"add an OnLost that stops what OnAssign began and saves nothing, even if it only returns nil")
 
 // Check fails if cb passes losses to OnRevoke. It looks inside the wrappers

@@ -98,8 +98,8 @@ func (m *member) Serve(ctx context.Context, group string, hosts *host.Member) er
 	case group != m.group:
 		return fmt.Errorf("the group %q does not match metrics.Config.Group %q", group, m.group)
 	case m.isOpenLocked(): // a follower would reset its leader's gauges
-		return fmt.Errorf("the Metrics already serve an open member of group %q; "+
-			"give each its own collector and metrics.Config.Client", group)
+		return fmt.Errorf("Options.Metrics is already used by another open member of group %q; "+
+			"call metrics.New for each member, with a different metrics.Config.Client", group)
 	}
 	m.open, m.hosts = ctx, hosts
 	return nil

@@ -86,7 +86,7 @@ func (w *Watch) applyEdit(dry *dryRun, d *round.Decision) {
 		dry.lead.Rebalance(fmt.Sprintf("policy %s replaces %s", d.Version, dry.decided))
 	case moves > 0:
 		log.Info("the new policy moves partitions; rebalancing", "count", moves)
-		dry.lead.Rebalance(fmt.Sprintf("by policy %s, %d partitions are to move", d.Version, moves))
+		dry.lead.Rebalance(fmt.Sprintf("policy %s moves %d partitions", d.Version, moves))
 	case len(unintended(&d.Assignment)) != len(unintended(&was.Assignment)):
 		// Only a rebalance updates the reported number of unread partitions.
 		log.Info("the new policy changes which partitions may stay unread; rebalancing")
@@ -191,12 +191,12 @@ func (w *Watch) conclude(ctx context.Context, dry *dryRun, edited version, rejec
 		case earlier[name] != nil && isDormant(earlier[name]) == isDormant(err):
 			// Dry runs repeat, and an earlier one has logged this rejection.
 		case isDormant(err):
-			log.Info("the new policy drops only unsubscribed topics; it applies once it would move a partition")
+			log.Info("the new policy leaves unsubscribed topics unread; it applies once it would move a partition")
 		case pinned && rejected.of(kept)[name] == nil:
 			log.Warn("the new policy is rejected; the member keeps the old one", "error", err, "kept", kept.name)
 		default:
 			// The member has no older version to use instead.
-			log.Warn("the new policy starts no rebalance; correct it, because any other rebalance will use it",
+			log.Warn("the new policy failed a dry run; correct it, because the next rebalance will still use it",
 				"error", err, "decided", dry.decided)
 		}
 	}

@@ -177,7 +177,7 @@ func (p *part) dropError(err error, dropped []strategy.Unassigned) error {
 		advice = "restart the members"
 	}
 
-	e := dropError{error: fmt.Errorf("%w; if that is meant, %s", err, advice), dropped: partitionSet{}}
+	e := dropError{error: fmt.Errorf("%w; if that is intended, %s", err, advice), dropped: partitionSet{}}
 	for _, u := range dropped {
 		e.dropped[strategy.TopicPartition{Topic: u.Topic, Partition: u.Partition}] = true
 	}

@@ -169,9 +169,9 @@ func planOf(d, source *Decision) *plan {
 	return p
 }
 
-var errChangedAssignment = errors.New("the assignor chose other moves for an unchanged group; " +
+var errChangedAssignment = errors.New("the assignor returned a different result although the group is unchanged; " +
 	"if its outside data has changed, rebalance again once the group is stable; " +
-	"it should not depend on the order of a map, on chance or on the time")
+	"an assignor must not depend on map order, random numbers or the time")
 
 // complete returns the decision of a later round: either d, which the assignor
 // has just made for g, or the next step of the plan p. [Memory] says when d

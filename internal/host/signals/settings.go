@@ -29,7 +29,7 @@ func Complete(s *strategy.Signals, host string, rebalance time.Duration) error {
 				"signal another name", host, signal.Name))
 		case (signal.Partitions == nil) == (signal.Members == nil):
 			errs = append(errs,
-				fmt.Errorf("%s: Signals.Measure: %q needs one of Partitions and Members", host, signal.Name))
+				fmt.Errorf("%s: Signals.Measure: %q needs exactly one of Partitions and Members", host, signal.Name))
 		case signal.Members != nil && isPartitionSignal(signal.Name):
 			errs = append(errs, fmt.Errorf("%s: Signals.Measure: %q names a partition signal; "+
 				"give the member signal another name", host, signal.Name))

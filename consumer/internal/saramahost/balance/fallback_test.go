@@ -122,5 +122,5 @@ func TestStrategyCompletesItsFirstPlan(t *testing.T) {
 	if want := (sarama.BalanceStrategyPlan{"a": {}, "b": {"t": {0, 1}}}); !reflect.DeepEqual(plan, want) {
 		t.Errorf("the second Plan() = %v, want %v", plan, want)
 	}
-	wantLogged(t, logged, "chose other moves")
+	wantLogged(t, logged, "returned a different result")
 }

@@ -18,7 +18,7 @@ import (
 // ErrLookup means that the leader could not look up an input that the assignor
 // declares. The leader then computes no assignment, because nothing would later
 // correct an assignment that was made without the input.
-var ErrLookup = errors.New("the assignor needs an input whose lookup failed")
+var ErrLookup = errors.New("looking up an input that the assignor needs failed")
 
 // errNotListed stands for the state "Dead". Kafka reports it for a new group
 // until that group's first record is replicated.

@@ -116,7 +116,7 @@ func Young(
 	}
 	firsts, err := list(ctx, parts, callbacks.Start{From: callbacks.FromTimestamp, Time: time.Now().Add(-youngFor)})
 	if err != nil && !errors.Is(ctx.Err(), context.Canceled) {
-		log.Warn("looking for added partitions failed; they may skip records", "error", err)
+		log.Warn("checking for newly created partitions failed; their first records may be skipped", "error", err)
 	}
 
 	young := slices.DeleteFunc(slices.Clone(parts), func(p strategy.TopicPartition) bool {

@@ -13,8 +13,8 @@
 // A program is known to resume in a topic once one of these holds:
 //
 //   - The group has a commit in the topic.
-//   - The handler marks an offset, and AutoCommit is on. Without AutoCommit, the
-//     program may never commit its marks.
+//   - The handler marks an offset, and AutoCommit is on. Without AutoCommit,
+//     the program may never commit its marks.
 //   - ConsumeClaim panics, or returns an error while its claim is open. A later
 //     error may only say that the claim has ended.
 //

@@ -35,7 +35,7 @@ func TestEditAndRollBackRebalanceTheGroup(t *testing.T) {
 			g.edit(evenRules, gold, plain)
 			g.wantAfter(applyTime, outcome{goldShare: 6, rounds: test.rounds})
 
-			if reason := "by policy " + versionOf(goldRules) + ", 3 partitions are to move"; g.log.Count(reason) == 0 {
+			if reason := "policy " + versionOf(goldRules) + " moves 3 partitions"; g.log.Count(reason) == 0 {
 				t.Errorf("the log lacks the reason for the rebalance, want %q in:\n%s", reason, &g.log)
 			}
 		})

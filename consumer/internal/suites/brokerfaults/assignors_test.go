@@ -146,7 +146,7 @@ func TestPlanThatIsNotRepeatable(t *testing.T) {
 			if more := plans.Load() - before; more > 0 {
 				w.t.Errorf("HandOver %t: %d more plans after 15 s, want 0", options.HandOver, more)
 			}
-			warned := strings.Contains(programs[0].log.logged(), "chose other moves")
+			warned := strings.Contains(programs[0].log.logged(), "returned a different result")
 			if warned != options.HandOver {
 				w.t.Errorf("the leader warns of the strategy: %t, want %t", warned, options.HandOver)
 			}
