@@ -1,80 +1,104 @@
-// Package callbacks notifies an application when partitions are assigned,
-// revoked or lost. It defines [OnAssign], [OnRevoke] and [OnLost], and helpers
-// that combine them. It does no network I/O. The "host" is the code that runs a
-// group member and calls the callbacks, usually package consumer. Package
-// saramawrap lists the guarantees that it cannot give.
+// Package callbacks tells an application when a member of a consumer group gains
+// or loses partitions. It defines three callbacks:
 //
-//	c, err := consumer.New(consumer.Config{
-//		Callbacks: callbacks.Chain(
-//			callbacks.Log(nil, nil),
-//			state, // a *callbacks.PartitionState
-//			callbacks.Timeout(callbacks.Funcs{OnRevoke: stop}, 5*time.Second),
-//		),
-//	})
+//   - [OnAssign] runs before the member reads new partitions. Load their state
+//     there.
+//   - [OnRevoke] runs before the member gives up partitions that it still owns.
+//     Save their state there.
+//   - [OnLost] runs instead of OnRevoke if another member may already own the
+//     partitions. Drop their state there, without saving it.
 //
-// The optional [OnPrepare] callback lets a partition's next owner load state
-// before the partition moves. Its rules are documented on that type. The rules
-// below apply to OnAssign, OnRevoke and OnLost.
+// In a Sarama program, put your functions into a [Funcs], and pass that to
+// package saramawrap, the wrapper:
 //
-// # What a host guarantees
+//	options := saramawrap.Options{
+//		Callbacks: callbacks.Funcs{OnAssign: load, OnRevoke: save, OnLost: drop},
+//	}
+//	group, err := options.NewConsumerGroup(brokers, "billing", config)
 //
-//  1. Order. OnAssign runs once per rebalance with the added partitions, and
-//     can set where each one starts. It returns before their first record is
-//     delivered. OnRevoke runs with the removed partitions, after their last
-//     in-flight record is finished and before another member can own them. It
-//     can still commit offsets. OnLost runs instead of OnRevoke if the member
-//     has already lost ownership. Another member may then be reading the
-//     partition, and commits would be rejected. In a rebalance, removals come
-//     before additions. A partition whose committed offset is not known yet
-//     gets a later OnAssign; see [OnAssign].
+// [PartitionState] is a ready-made set of callbacks that keeps one value for each
+// partition. [Chain] combines several sets of callbacks, and [Timeout] limits
+// their time. This package does no network I/O itself.
+//
+// # Terms
+//
+//   - The client is the code that runs the group member and calls the callbacks.
+//     It is the wrapper, package saramagroup or package consumer.
+//   - The handler is your code that processes records, such as Sarama's
+//     ConsumeClaim.
+//   - A start offset is the offset at which the member begins to read a
+//     partition. OnAssign can choose it with [Assignment.SetStart].
+//
+// # What every client guarantees
+//
+//  1. Order. OnAssign runs with the added partitions, and returns before their
+//     first record is delivered. OnRevoke runs with the removed partitions,
+//     after the handler has finished their last record, and before another
+//     member can own them. It can still commit offsets. OnLost cannot, because
+//     Kafka would reject the commit. In one rebalance, removals come before
+//     additions.
 //  2. One at a time. A member's callbacks never run concurrently with each
-//     other, and each sees the effects of the earlier ones. Heartbeats continue
-//     while they run. The context carries the callback's deadline, and is
-//     cancelled when the result is no longer needed.
-//  3. Failures are contained. An error or panic is reported. It does not stop
-//     the other callbacks or the rebalance, and no partition is lost. Rule 6
-//     says what follows a failed OnAssign.
-//  4. Retained partitions keep running. Partitions that the member keeps are
-//     fetched and processed throughout the rebalance, even while a callback is
-//     slow. Their handlers therefore run concurrently with callbacks. In an
-//     eager group, a member revokes all its partitions before it rejoins, so it
-//     retains none.
+//     other, and each one sees the effects of the earlier ones. Heartbeats
+//     continue while a callback runs, and its context has a deadline.
+//  3. Failures are contained. The client reports an error or a panic of a
+//     callback. A failed OnRevoke or OnLost stops neither the other callbacks
+//     nor the rebalance.
+//  4. Other partitions keep running. In a cooperative group, the handler goes on
+//     processing the partitions that the member keeps, even while a callback
+//     runs. In an eager group, every rebalance revokes all of a member's
+//     partitions, including those that the member then gets back.
 //  5. Paired calls. For each partition, every OnAssign is followed by exactly
-//     one OnRevoke or OnLost. This holds even if OnAssign failed, the host is
+//     one OnRevoke or OnLost. This holds even if OnAssign fails, the client is
 //     closed, its context is cancelled, or the coordinator fails. OnRevoke and
-//     OnLost are never called for a partition that was not passed to OnAssign.
-//     A [Funcs] without OnLost gets its call only if the handler returns.
-//  6. Only on change. A callback runs only when partitions were added or
-//     removed. To see every generation, register an observer with the host. If
-//     OnAssign fails, no record of its partitions is delivered. The host then
-//     stops. If it is configured to retry, it instead calls OnRevoke and then
-//     OnAssign again. Other rebalances go on between the attempts. Setting a
-//     start position in OnAssign discards prefetched records.
-//  7. Bounded draining. If a handler is still running when the drain timeout
-//     expires, its context is cancelled. If the handler still does not return,
-//     its partition is lost (OnLost, [LossUndrained]) and the other partitions
-//     are revoked as usual. This member does not restart the partition until
-//     the handler returns. A stuck handler is reported, and makes the member
-//     not ready.
+//     OnLost never get a partition that OnAssign did not get. If a [Funcs] has
+//     no OnLost, its OnRevoke gets the loss, once the handler has returned.
+//  6. No records after a failed OnAssign. If OnAssign fails, the client delivers
+//     no record of its partitions. Under the wrapper, Consume then returns the
+//     error.
 //
-// # What the application must do
+// # What your application must do
 //
-//   - Return from a callback by the context's deadline. The group waits for its
-//     slowest member and removes a member that is too slow. OnRevoke would then
-//     be running without owning the partitions. [Timeout] enforces a limit.
-//   - Do not wait in a callback for another callback, a record or the host's
-//     shutdown. These cannot happen until the callback returns.
-//   - Save state with the offset of its next record, and start from that offset
-//     in OnAssign. Automatic commits run ahead of what OnRevoke saves, and a
-//     crash saves nothing. [PartitionState] checks this.
-//   - Treat Added and Removed as changes. [Event.Current] is the full
+//   - Return from a callback by the deadline of its context. The group waits for
+//     its slowest member, and removes a member that is too slow. OnRevoke would
+//     then be running although the member no longer owns the partitions.
+//   - Do not wait in a callback for another callback, for a record, or for the
+//     client to shut down. None of those can happen until the callback returns.
+//   - Save each partition's state together with the offset of its next record,
+//     and start from that offset in OnAssign. Offsets are committed every second,
+//     but your state is saved less often. After a crash, the next owner would
+//     otherwise skip the records in between. [PartitionState] checks that you
+//     set a start offset.
+//   - Treat Added and Removed as changes. [Event.Current] is the member's whole
 //     assignment.
-//   - Expect OnRevoke or OnLost even for partitions whose OnAssign failed.
-//   - Write nothing for a partition after OnRevoke or OnLost has returned. A
-//     process that stalls may get these callbacks only after another member has
-//     taken over. So fence all writes other than offset commits: increment an
-//     epoch in your store in OnAssign, and check it in every write.
-//     Do not use [Event.Generation] as that epoch.
-//   - Do not modify the slices and maps passed to a callback. You may keep
+//   - Expect OnRevoke or OnLost even for partitions whose OnAssign has failed.
+//   - Write nothing for a partition after OnRevoke or OnLost has returned.
+//   - Protect your store from a former owner. A process that was frozen may
+//     get OnLost only after another member has taken over. So increment an epoch
+//     in your store in OnAssign, and let every write check that epoch. Do not use
+//     [Event.Generation] as the epoch, because a restarted static member can get
+//     the same generation as its predecessor.
+//   - Do not modify the slices and maps that a callback receives. You may keep
 //     them.
+//
+// # What assignkit's own consumer adds
+//
+// Packages consumer and saramagroup guarantee more than the wrapper can:
+//
+//   - Callbacks run only when partitions are added or removed. To see every
+//     generation, register an observer.
+//   - A callback's context is cancelled when its result is no longer needed.
+//   - The optional [OnPrepare] callback lets a partition's next owner load the
+//     state before the partition moves.
+//   - If a partition's committed offset is not known yet, the partition gets a
+//     later OnAssign of its own; see [OnAssign]. Setting a start offset discards
+//     the records that the consumer has prefetched.
+//   - A failed OnAssign stops package consumer, unless it is configured to retry.
+//     It then calls OnRevoke, and OnAssign again. Other rebalances go on between
+//     the attempts.
+//   - A stuck handler cannot block a revocation. When the drain timeout expires,
+//     the consumer cancels the handler's context. If the handler still does not
+//     return, its partition gets OnLost with [LossUndrained], and the other
+//     partitions are revoked as usual. The member reports the handler, counts as
+//     not ready, and does not read that partition again until the handler
+//     returns.
 package callbacks

@@ -157,12 +157,13 @@ func joined(
 // The pages show only the bodies of these functions, so nothing calls them.
 var _ = []any{stateless, stalling, polling, batched, graceful, pattern, changed, signals, exactlyOnce, counted, joined}
 
-// Every Go block of those pages must also appear in this file, or in the
-// package of recipes that the consumer's suites run.
+// Every Go block of those pages must also appear in this file, in the wrapper's
+// example, or in the package of recipes that the consumer's suites run.
 func TestKinds(t *testing.T) {
 	const (
 		pages   = "../docs/consume/"
 		recipes = "../consumer/internal/suites/recipes/"
+		wrapped = "../examples/wrapped/"
 	)
 	_, sqlSection, found := strings.Cut(readFile(t, pages+"process-exactly-once.md"), "## Exactly once with a SQL")
 	if !found {
@@ -170,7 +171,8 @@ func TestKinds(t *testing.T) {
 	}
 	doc := readFile(t, pages+"run-a-consumer.md") + readFile(t, pages+"write-callbacks.md") +
 		readFile(t, pages+"use-consumer-callbacks.md") + sqlSection
-	source := readFile(t, "kinds_test.go") + readFile(t, recipes+"recipes.go") + readFile(t, recipes+"window.go")
+	source := readFile(t, "kinds_test.go") + readFile(t, recipes+"recipes.go") + readFile(t, recipes+"window.go") +
+		readFile(t, wrapped+"moves.go") + readFile(t, wrapped+"tally.go")
 
 	blocks := strings.Split(doc, "```go\n")[1:]
 

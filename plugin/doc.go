@@ -1,61 +1,76 @@
-// Package plugin runs assignors as separate executables. A plugin can be
+// Package plugin runs an assignor that is a separate executable. A plugin can be
 // written in any language, shared by many services, and upgraded without
-// rebuilding them. The program that runs a plugin is its host.
+// rebuilding them. In this package, the program that loads a plugin is called
+// the application.
 //
 // A plugin written in Go needs only this main function:
 //
 //	func main() { plugin.Serve(myAssignor) }
 //
-// A host runs only executables whose SHA-256 is listed in a lock file. It opens
-// a [Catalog] and loads assignors from it. They work like any other assignor,
-// and should have a fallback in case the plugin fails:
+// The application runs an executable only if its SHA-256 is listed in a lock
+// file, which "assignctl plugin lock" writes. The application opens that file as
+// a [Catalog], and loads the plugin by its name. The result is an ordinary
+// assignor. Give it a fallback, which assigns while the plugin is failing:
 //
 //	catalog, err := plugin.Open(plugin.Config{Lock: "plugins/assignors.lock"})
-//	a, err := catalog.Load("pinned")
-//	c, err := consumer.New(consumer.Config{
-//		Assignors: []strategy.Assignor{strategy.Fallback(a, sticky.Assignor{})},
-//		...
-//	})
+//	team, err := catalog.Load("team")
+//	options := saramawrap.Options{
+//		Assignors: []strategy.Assignor{strategy.Fallback(team, sticky.Assignor{})},
+//	}
 //
-// The host protects itself from faulty plugins. A plugin starts with a group
-// member or on first use, and inherits only the environment variables that the
-// lock file lists. Its memory is limited where the platform allows it. Every
-// call has a deadline, and every response is checked. A plugin that crashes,
-// hangs or sends a malformed response is killed, and restarted with exponential
-// backoff; see [Assignor].
+// docs/assign/write-a-plugin.md has a complete program, and package plugin/proto
+// describes the protocol between the application and the plugin.
 //
-// A plugin is not sandboxed: it has all the permissions of the user that runs
-// it. See docs/assign/write-a-plugin.md for details, and package plugin/proto
-// for the wire protocol.
+// # Faulty plugins
 //
-// Plugins need Unix sockets, and do not run on Windows. If the path of
-// [Config.Private] is too long for a socket, sockets go to /tmp, /var/tmp or
-// /dev/shm.
+// The plugin's process starts when the group member starts, or else at the first
+// call. Every call has a deadline, and the application checks every response. If
+// the plugin crashes, hangs or sends a malformed response, the application kills
+// it, and restarts it with exponential backoff; see [Assignor].
+//
+// The plugin inherits only the environment variables that the lock file lists,
+// and its memory is limited where the platform allows that. But a plugin is not
+// sandboxed: it has all the permissions of the user that runs the application.
+//
+// # Platforms
+//
+// Plugins need Unix sockets, so they do not run on Windows. The sockets are in
+// the directory [Config.Private]. If that path is too long for a socket, they go
+// to /tmp, /var/tmp or /dev/shm instead.
 //
 // # Hooks
 //
-// A UserData or OnAssignment call that exceeds [Config.NoticeTimeout] ends the
-// process, which restarts at once. Repeated timeouts of those two methods make
-// the host skip only them, for up to 30 s. If the restart is slow, the
-// fallback may assign. A hung hook proves nothing about Assign, so a plugin
-// that hangs in every call costs each rebalance its whole [Config.CallTimeout].
+// Besides Assign, a plugin may implement two optional methods, which are called
+// its hooks. UserData returns data that the member sends to the leader when it
+// joins. OnAssignment receives the member's new assignment.
 //
-// If the plugin has user data, a member's first join waits up to
-// [Config.StartTimeout] for it to start. After a restart, the new process gets
-// the last OnAssignment again before it is asked for user data. Another version
-// does not. So in its first join after an upgrade, a consumer sends the older
-// version's data, and other hosts send that of a plugin without memory.
+// If a hook takes longer than [Config.NoticeTimeout], the application kills the
+// plugin, and restarts it at once. If that restart is slow, the fallback may
+// compute the next assignment. If the hooks time out repeatedly, the application
+// stops calling them for up to 30 s. It still calls Assign, because a hanging
+// hook does not prove that Assign hangs too. So a plugin that hangs in every
+// call delays each rebalance by [Config.CallTimeout].
 //
-// If a plugin has never started, its member joins without its user data. The
-// leader gets that data only at the next rebalance.
+// If the plugin implements UserData, a member's first join waits up to
+// [Config.StartTimeout] for the plugin to start. If the plugin has still never
+// started, the member joins without the data, and the leader receives it only at
+// the next rebalance.
 //
-// # Signals and child processes
+// When a plugin restarts, the application repeats the last call of OnAssignment
+// before it calls UserData, so that the new process can restore what it
+// remembered. The application does not repeat that call for a different version
+// of the plugin. In its first join after an upgrade, the wrapper therefore sends
+// the data of a plugin that remembers nothing, and so does franz-go. Packages
+// consumer and saramagroup send the older version's data in that join.
 //
-// A plugin ignores SIGTERM, which systemd sends to both it and its host,
-// because the host needs it during the hand-over. Its children do not ignore
-// SIGTERM. So systemd ends a pool of workers before the hand-over, unless they
-// ignore it themselves.
+// # SIGTERM and child processes
 //
-// In Python, prefer the spawn method of multiprocessing, because gRPC can crash
-// a forked child.
+// A plugin ignores SIGTERM. systemd sends that signal to all processes of a
+// service at once, and the application may still need the plugin for a last
+// rebalance while it shuts down.
+//
+// The plugin's own child processes do not inherit this behaviour. If your plugin
+// has a pool of worker processes, make them ignore SIGTERM too, or systemd ends
+// them before that rebalance. In Python, start such processes with the spawn
+// method of multiprocessing, because gRPC can crash a forked child.
 package plugin

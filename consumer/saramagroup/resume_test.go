@@ -209,7 +209,7 @@ func (t *transcript) noted(call string) error {
 	return nil
 }
 
-// This follows "Starts under OffsetNewest" in docs/migrate/from-sarama.md.
+// This follows "Start offsets under OffsetNewest" in docs/reference/wrapper.md.
 func TestAResetInSetupGetsOnlyNewRecordsAfterAFailure(t *testing.T) {
 	withAndWithoutAutoCommit(t, func(r *simulation, _ bool) {
 		var seen tally

@@ -297,7 +297,7 @@ func TestNoLossAfterABriefOutage(t *testing.T) {
 	}
 }
 
-// This replaces guarantee 7. The other member gets the partition meanwhile.
+// Nothing bounds a claim. The other member gets the partition meanwhile.
 func TestHandlerOutlastsTheRebalance(t *testing.T) {
 	r := newRig(t, 1, 1)
 	handling := r.newGate()

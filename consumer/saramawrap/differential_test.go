@@ -254,8 +254,8 @@ type cost string
 const (
 	consumeErrors cost = "errors"
 	rebalances    cost = "rebalances"
-	skips         cost = "skips"
-	repeats       cost = "repeats"
+	skips         cost = "skipped records"
+	repeats       cost = "repeated records"
 )
 
 // An exception is a kind of story in which the wrapper may do worse.
@@ -266,17 +266,20 @@ type exception struct {
 	applies func(story) bool
 }
 
-// item returns the exception as the package comment lists it.
-func (e exception) item() string {
-	costs := strings.ReplaceAll(strings.Trim(fmt.Sprint(e.costs), "[]"), " ", " and ")
-	return fmt.Sprintf("- %s That costs %s. %s", e.when, costs, e.why)
+// row returns the exception as the wrapper's reference lists it.
+func (e exception) row() string {
+	var costs []string
+	for _, c := range e.costs {
+		costs = append(costs, string(c))
+	}
+	return fmt.Sprintf("| %s | %s | %s |\n", e.when, strings.Join(costs, " and "), e.why)
 }
 
 var exceptions = []exception{
 	{
 		when:    "A request of the wrapper hangs for the session timeout.",
 		costs:   []cost{rebalances, repeats},
-		why:     "Sarama's heartbeats and commits wait behind it, on the same connection.",
+		why:     "Sarama's heartbeats and commits wait behind the request, on the same connection.",
 		applies: story.blocksHeartbeats,
 	},
 	{
@@ -286,7 +289,7 @@ var exceptions = []exception{
 		applies: func(s story) bool { return s.blocksHeartbeats() && s.rebalancesCooperatively() },
 	},
 	{
-		when:    "A broker denies the wrapper's OffsetFetch, or the lookup of a start fails.",
+		when:    "A broker denies the wrapper's OffsetFetch, or the lookup of a start offset fails.",
 		costs:   []cost{consumeErrors, rebalances},
 		why:     "Reading from another offset could skip records.",
 		applies: func(s story) bool { return s.fault == denied && (s.fetchesCommitted() || s.looksUpStart()) },
@@ -319,13 +322,13 @@ var exceptions = []exception{
 	{
 		when:    "A static leader with Assignors restarts.",
 		costs:   []cost{rebalances},
-		why:     "Kafka does not tell it that it leads, so it joins again to watch the policy.",
+		why:     "Kafka does not tell the member that it leads, so it joins again in order to watch the policy.",
 		applies: func(s story) bool { return s.joinsTwice() && s.leads },
 	},
 	{
 		when:  "The second join of a static member with Assignors fails.",
 		costs: []cost{consumeErrors, rebalances},
-		why:   "Sarama joins only once.",
+		why:   "Plain Sarama joins only once.",
 		applies: func(s story) bool {
 			return s.joinsTwice() && len(s.moment.after) > 0 && s.request != kmsg.OffsetFetch
 		},
@@ -412,19 +415,18 @@ func TestNeverWorseThanSarama(t *testing.T) {
 	}
 }
 
-func TestPackageCommentListsTheExceptions(t *testing.T) {
-	source, err := os.ReadFile("doc.go")
+func TestReferenceListsTheExceptions(t *testing.T) {
+	page, err := os.ReadFile("../../docs/reference/wrapper.md")
 	if err != nil {
 		t.Fatal(err)
 	}
-	unwrapped := strings.Join(strings.Fields(strings.ReplaceAll(string(source), "//", "")), " ")
 
-	var items []string
+	var rows strings.Builder
 	for _, e := range exceptions {
-		items = append(items, e.item())
+		rows.WriteString(e.row())
 	}
 
-	if !strings.HasSuffix(unwrapped, ": "+strings.Join(items, " ")+" package saramawrap") {
-		t.Errorf("doc.go ends in other exceptions, want:\n%s", strings.Join(items, "\n"))
+	if !strings.HasSuffix(string(page), "|---|\n"+rows.String()) {
+		t.Errorf("docs/reference/wrapper.md ends in other exceptions, want:\n%s", &rows)
 	}
 }

@@ -1,7 +1,7 @@
 // Command service is a consumer set up for production. It has health probes, a
 // status page and metrics, and hands its partitions over on SIGTERM. Orders
 // that fail go to a retry topic, and from there to a dead-letter topic.
-// The manifest of docs/guide/production.md fits it.
+// The manifest of docs/guide/own-consumer.md fits it.
 //
 // Without -brokers, it runs on an in-process cluster with five sample orders.
 package main

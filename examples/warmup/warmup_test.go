@@ -33,7 +33,7 @@ b: counts map[alice:103 bob:103 carol:103]
 }
 
 func TestGuideShowsThisCounter(t *testing.T) {
-	page, err := os.ReadFile("../../docs/guide/production.md")
+	page, err := os.ReadFile("../../docs/guide/own-consumer.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -42,7 +42,7 @@ func TestGuideShowsThisCounter(t *testing.T) {
 		t.Fatal(err)
 	}
 	if !bytes.Contains(page, source) {
-		t.Error("docs/guide/production.md has another counter, want all of counter.go")
+		t.Error("docs/guide/own-consumer.md has another counter, want all of counter.go")
 	}
 }
 

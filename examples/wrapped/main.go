@@ -1,6 +1,6 @@
-// Command wrapped is the README's program: Sarama's own consumer group, with an
-// assignor and callbacks. It joins a group on a cluster in memory, and leaves.
-// Given a lock file as its argument, it assigns with the plugin "team".
+// Command wrapped runs Sarama's own consumer group with an assignor, callbacks
+// and state. It joins a group on a cluster in memory, and leaves. Given a lock
+// file as its argument, it assigns with the plugin "team".
 package main
 
 import (
@@ -13,10 +13,16 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 
 	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/consumer/saramawrap"
 	"github.com/assignkit/assignkit/plugin"
 	"github.com/assignkit/assignkit/strategies/sticky"
 	"github.com/assignkit/assignkit/strategy"
 )
+
+// modulo deals out the partitions of each topic to the members in turn.
+var modulo = strategy.Choose("modulo", func(c strategy.Choice) *strategy.Member {
+	return c.Members[int(c.Partition)%len(c.Members)]
+})
 
 func main() {
 	var err error
@@ -59,9 +65,11 @@ func consume(ctx context.Context, assignor strategy.Assignor) error {
 	}
 
 	fmt.Println("joining with", assignor.Name())
-	wrapper := options(assignor)
-	wrapper.Callbacks = callbacks.Chain(wrapper.Callbacks, tallies)
-	group, err := wrapper.NewConsumerGroup(cluster.ListenAddrs(), "billing", config)
+	options := saramawrap.Options{
+		Assignors: []strategy.Assignor{assignor},
+		Callbacks: callbacks.Chain(logMoves, tallies),
+	}
+	group, err := options.NewConsumerGroup(cluster.ListenAddrs(), "billing", config)
 	if err != nil {
 		return err
 	}
@@ -96,7 +104,7 @@ func (handler) ConsumeClaim(session sarama.ConsumerGroupSession, claim sarama.Co
 				return nil
 			}
 			mark(session, m)
-		case <-session.Context().Done(): // do not work off Sarama's buffer while the group waits
+		case <-session.Context().Done():
 			return nil
 		}
 	}

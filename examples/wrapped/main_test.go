@@ -3,36 +3,11 @@ package main
 import (
 	"context"
 	"fmt"
-	"os"
-	"regexp"
-	"strings"
 	"testing"
 
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/strategy"
 )
-
-func TestReadmeShowsThisProgram(t *testing.T) {
-	readUnindented := func(name string) string {
-		text, err := os.ReadFile(name)
-		if err != nil {
-			t.Fatal(err)
-		}
-		return strings.ReplaceAll(string(text), "\t", "")
-	}
-	source := readUnindented("options.go") + readUnindented("tally.go") + readUnindented("main.go")
-	readme := readUnindented("../../README.md")
-
-	blocks := regexp.MustCompile("(?s)```go\n(.*?)```").FindAllStringSubmatch(readme, -1)
-	if len(blocks) == 0 {
-		t.Fatal("the README has no Go code, want this program's")
-	}
-	for _, block := range blocks {
-		if !strings.Contains(source, block[1]) {
-			t.Errorf("want the README's code in this program:\n%s", block[1])
-		}
-	}
-}
 
 // The test of the README's commands builds the plugin, and runs this program
 // with it.

@@ -14,18 +14,19 @@ import (
 type tally struct{ Count, Next int64 }
 
 var tallies = &callbacks.PartitionState[*tally]{
-	Load: func(_ context.Context, a *callbacks.Assignment, p strategy.TopicPartition) (*tally, error) {
-		t := load(p)
-		if t == nil { // begin at the commit, and save that before commits move on
+	Load: func(ctx context.Context, a *callbacks.Assignment, p strategy.TopicPartition) (*tally, error) {
+		t, err := load(ctx, p)
+		if err == nil && t == nil { // the partition was never saved
 			t = &tally{Next: a.Committed[p].Offset}
-			if err := save(p, t); err != nil {
-				return nil, err
-			}
+			err = save(ctx, p, t)
+		}
+		if err != nil {
+			return nil, err
 		}
 		return t, a.SetStart(p, callbacks.Start{From: callbacks.FromOffset, Offset: t.Next})
 	},
-	Save: func(_ context.Context, _ *callbacks.Revocation, p strategy.TopicPartition, t *tally) error {
-		return save(p, t)
+	Save: func(ctx context.Context, _ *callbacks.Revocation, p strategy.TopicPartition, t *tally) error {
+		return save(ctx, p, t)
 	},
 }
 
@@ -42,15 +43,18 @@ func mark(session sarama.ConsumerGroupSession, m *sarama.ConsumerMessage) {
 var saved sync.Map
 
 // load returns the saved tally, or nil.
-func load(p strategy.TopicPartition) *tally {
+func load(ctx context.Context, p strategy.TopicPartition) (*tally, error) {
 	value, ok := saved.Load(p)
 	if !ok {
-		return nil
+		return nil, ctx.Err()
 	}
-	return new(value.(tally))
+	return new(value.(tally)), nil
 }
 
-func save(p strategy.TopicPartition, t *tally) error {
+func save(ctx context.Context, p strategy.TopicPartition, t *tally) error {
+	if err := ctx.Err(); err != nil {
+		return err // another member may own the partition by now
+	}
 	saved.Store(p, *t)
 	return nil
 }

@@ -162,7 +162,7 @@ func runAll(ctx context.Context, opts options, setups []setup, progress io.Write
 // readPage reads the manifests from the manual, and checks that each setup's
 // changes fit them.
 func readPage(setups []setup) (*manual.Page, error) {
-	paths := []string{"docs/guide/production.md", "docs/operate/run-on-kubernetes.md"}
+	paths := []string{"docs/guide/own-consumer.md", "docs/operate/run-on-kubernetes.md"}
 	var text []byte
 	for _, path := range paths {
 		part, err := os.ReadFile(path)

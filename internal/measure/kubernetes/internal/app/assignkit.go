@@ -21,7 +21,7 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// runAssignkit runs the consumer that docs/guide/production.md shows.
+// runAssignkit runs the consumer that docs/guide/own-consumer.md shows.
 func (a *app) runAssignkit(ctx context.Context) error {
 	collector := metrics.New(metrics.Config{Group: a.Group})
 	history := health.NewHistory(collector)
