@@ -137,9 +137,9 @@ func (h *hosted) upgrade(ctx context.Context) error {
 	case err == nil && (entry.Assignor != old.Assignor || entry.Rebalance != old.Rebalance):
 		// Open assignors keep reporting the name and protocol that they were
 		// loaded with.
-		err = fmt.Errorf("%w: it is now %s %s but was %s %s, which cannot change while it is in use: give the "+
-			"plugin another name",
-			ErrChanged, entry.Rebalance, entry.Assignor, old.Rebalance, old.Assignor)
+		err = fmt.Errorf("%w: its assignor was %q (%s) and is now %q (%s), but the name and rebalance protocol "+
+			"cannot change while the plugin is in use: give the plugin another name",
+			ErrChanged, old.Assignor, old.Rebalance, entry.Assignor, entry.Rebalance)
 	}
 	if err != nil {
 		return &Error{Plugin: h.name, Op: "upgrade", Err: err}

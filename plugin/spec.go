@@ -79,8 +79,8 @@ func (s *specLoader) load(spec strategy.Spec) (*Assignor, error) {
 	// applied.
 	millis := spec.Int("timeout", 1)
 	if millis <= 0 || millis > math.MaxInt32 {
-		return nil, fmt.Errorf("%w: timeout=%d is not within 1..%d milliseconds; omit it to use the host's default",
-			strategy.ErrSpec, millis, math.MaxInt32)
+		return nil, fmt.Errorf("%w: timeout=%d is not within 1..%d milliseconds; omit it to use the "+
+			"application's default", strategy.ErrSpec, millis, math.MaxInt32)
 	}
 
 	cfg := s.cfg

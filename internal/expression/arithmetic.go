@@ -139,7 +139,7 @@ func add(left, right any) (any, error) {
 		return nil, errOverflow
 	}
 	if a, b, ok := both[string](left, right); ok && len(a)+len(b) > maxText {
-		return nil, fmt.Errorf("text of more than %d bytes", maxText)
+		return nil, fmt.Errorf("the concatenated text is longer than %d bytes", maxText)
 	}
 	return finite(runtime.Add(left, right))
 }

@@ -95,7 +95,7 @@ func (r *reader) checkComment(from, to int, mayDivide bool) {
 	offset := utf8.RuneCountInString(before)
 	if mayDivide && r.compiles(before+"*"+r.source[from+2:to]+after) { // unlike /, * keeps integers
 		r.refuse(offset, "// starts a comment, and does not divide",
-			"to divide and drop the fraction, write int(a / b), and for a comment /* ... */")
+			"to divide and drop the fraction, write int(a / b); for a comment, write /* ... */")
 		return
 	}
 

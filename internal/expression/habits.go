@@ -31,7 +31,8 @@ var habits = []struct {
 	{regexp.MustCompile(`<>|!==|\bis not\b`), "use != to compare"},
 	{regexp.MustCompile(`=|\bis\b`), "use == to compare"},
 	{regexp.MustCompile(`(?i)\b((starts|ends)[ _]?with|contains|matches)\b`), operatorHint},
-	{regexp.MustCompile(`\b(AND|And|OR|Or|NOT|Not|IN)\b|!in\b`), "write and, or, not, in and not in, in lower case"},
+	{regexp.MustCompile(`\b(AND|And|OR|Or|NOT|Not|IN)\b|!in\b`),
+		`write the operators "and", "or", "not", "in" and "not in" in lower case`},
 	{regexp.MustCompile(`\bmod\b|<<|>>|\s&\s|\s\|\s+\w+.`), "join conditions with && or ||, and use % for a remainder"},
 	{regexp.MustCompile(`\b(if|then|else)\b`), "write condition ? a : b"},
 	{regexp.MustCompile(`\bin\s*\([^)]*,`), `a list has square brackets, as in ["a", "b"]`},
@@ -52,7 +53,7 @@ var replacements = map[string]string{
 	"duration":                           "times are numbers of seconds",
 	"take reverse":                       "use an index or a slice, as in list[-1] and list[:2]",
 	"replace splitAfter":                 "use split, trimPrefix or trimSuffix",
-	"join repeat":                        "+ joins text",
+	"join repeat":                        "use + to join text",
 	"concat":                             "test each list, as in x in a || x in b",
 
 	"bitand bitor bitxor bitnand bitnot bitshl bitshr bitushr": "use n % 2, n * 2 and int(n / 2)",

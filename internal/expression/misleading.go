@@ -178,11 +178,12 @@ func (r *reader) checkKey(root ast.Node) {
 		r.checkClass(root)
 	case ast.Find(root, isPartition) == nil && !meansOneSet(root):
 		r.refuse(0, brief(r.source)+" is the same for all partitions, so one member gets them all",
-			"remove the rule, or write partition.number to join equal numbers, or true to join all")
+			"remove the rule, or write partition.number to keep partitions with the same number together, "+
+				"or true to keep all partitions together")
 	case isCondition(root) && !meansOneSet(root) && !meansTwoSets(root):
-		r.refuse(0, "a condition also joins all partitions for which it is false",
-			fmt.Sprintf(`to leave those apart, write (%s) ? "unit" : %s in a | block, and for two sets (...) ? 1 : 0`,
-				brief(root.String()), r.options.UniqueKey))
+		r.refuse(0, "a condition also puts all partitions for which it is false on one member",
+			fmt.Sprintf(`to assign those separately, write (%s) ? "unit" : %s in a | block; `+
+				"if you want two sets, write (...) ? 1 : 0", brief(root.String()), r.options.UniqueKey))
 	}
 	r.checkKeyParts(map[string]bool{}, root)
 }

@@ -112,7 +112,8 @@ func (p *Locked) Check() error {
 		case !variableName().MatchString(variable):
 			return fmt.Errorf("invalid environment variable name %q", variable)
 		case strings.HasPrefix(variable, "PLUGIN_"), strings.HasPrefix(variable, CookieVariable):
-			return fmt.Errorf("the environment variable %s is reserved for the host and cannot be passed on", variable)
+			return fmt.Errorf("the environment variable %s cannot be passed to a plugin: names that begin with "+
+				"PLUGIN_ or %s are reserved", variable, CookieVariable)
 		}
 	}
 	return nil
@@ -144,8 +145,8 @@ func (l *Lock) Entry(name, path string) (*Locked, error) {
 		return nil, err
 	}
 	if entry.Protocol != ProtocolVersion {
-		return nil, fmt.Errorf("%w: it is locked for plugin protocol version %d, but this host uses version %d: "+
-			"rebuild it with a matching assignkit version and lock it again, or upgrade the host",
+		return nil, fmt.Errorf("%w: it is locked for plugin protocol version %d, but this application uses "+
+			"version %d: rebuild it with a matching assignkit version and lock it again, or upgrade the application",
 			pluginerr.ErrStart, entry.Protocol, ProtocolVersion)
 	}
 	return &entry, nil
@@ -177,8 +178,8 @@ func (p *Locked) Compare(path string, actual []byte) error {
 	// A match with another platform's checksum allows a more helpful error.
 	for _, platform := range slices.Sorted(maps.Keys(p.SHA256)) {
 		if p.SHA256[platform] == hex.EncodeToString(actual) {
-			return fmt.Errorf("%w: %s is the executable for %s, and this is %s: install the one for this platform",
-				pluginerr.ErrChanged, path, platform, Platform())
+			return fmt.Errorf("%w: %s is the executable for %s, but this host is %s: install the one for this "+
+				"platform", pluginerr.ErrChanged, path, platform, Platform())
 		}
 	}
 	return fmt.Errorf("%w: the sha256 of %s is %x, but the lock file has %x; if the change is intended, lock it "+

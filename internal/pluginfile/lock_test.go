@@ -158,12 +158,12 @@ func TestReadLockRefusesInvalidFiles(t *testing.T) {
 		{
 			name: "variable of the host",
 			text: lockText("[TZ]", "[PLUGIN_CLIENT_CERT]"),
-			want: "reserved for the host",
+			want: "names that begin with PLUGIN_ or ASSIGNKIT_PLUGIN are reserved",
 		},
 		{
 			name: "mark of the host",
 			text: lockText("[TZ]", "[ASSIGNKIT_PLUGIN_INSTANCE]"),
-			want: "reserved for the host",
+			want: "names that begin with PLUGIN_ or ASSIGNKIT_PLUGIN are reserved",
 		},
 	}
 

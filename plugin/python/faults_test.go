@@ -370,7 +370,7 @@ func TestMemoryErrorNamesTheLimit(t *testing.T) {
 
 	_, err := assignor.Assign(t.Context(), doing("bytes(3 << 30)"))
 
-	const want = "the host limits its memory to 2048 MiB (plugin.Config.Memory)"
+	const want = "the application limits the plugin's memory to 2048 MiB (plugin.Config.Memory)"
 	if err == nil || !strings.Contains(err.Error(), want) {
 		t.Errorf("Assign = %v, want an error with %q", err, want)
 	}

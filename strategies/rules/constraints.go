@@ -83,7 +83,7 @@ func (r *run) misread(err error) error {
 	if !r.lenient {
 		return err
 	}
-	r.reports.once("misread", "a constraint gives another result than it reads; using it as written",
+	r.reports.once("misread", "a constraint compares values in a misleading way; applying it as written",
 		slog.Any("error", err))
 	return nil
 }

@@ -229,8 +229,8 @@ func (f *File) noteChange() {
 func (f *File) load(text []byte) {
 	next, err := parseEdition(f.path, text)
 	if err == nil && next.Name() != f.rules.Name() {
-		err = fmt.Errorf("%s: the wire name is now %q but was %q; keep it with \"wire: %[3]s\", because another "+
-			"name takes two deploys", f.path, next.Name(), f.rules.Name())
+		err = fmt.Errorf("%s: the protocol name changed from %q to %q, which takes two deploys in a running "+
+			"group; to keep the old name, write \"wire: %[2]s\"", f.path, f.rules.Name(), next.Name())
 	}
 	if err != nil {
 		f.refuse(err, slog.String("policy", next.version))

@@ -60,7 +60,7 @@ func TestFileIsReplaced(t *testing.T) {
 			name:   "another wire name",
 			change: func() { write("name: r\nwire: other\n") },
 			want:   "a[] b[0 1 2]",
-			logged: `the wire name is now \"other\"`,
+			logged: `the protocol name changed from \"r\" to \"other\"`,
 		},
 		{
 			name:   "the file is removed",

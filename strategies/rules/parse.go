@@ -50,7 +50,7 @@ func Parse(file string, text []byte) (*Assignor, error) {
 		return nil, err
 	}
 	if root == nil {
-		return nil, decoder.fail(1, 1, "is empty; a rules file needs at least a name")
+		return nil, decoder.fail(1, 1, "the file is empty; a rules file needs at least a name")
 	}
 	if err := decoder.CheckFormat(root, decoder.format()); err != nil {
 		return nil, err

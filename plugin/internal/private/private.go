@@ -159,7 +159,7 @@ func wrapCopyError(to string, err error) error {
 
 // unusable wraps an error in [pluginerr.ErrPrivate], and adds the fix.
 func unusable(err error) error {
-	return fmt.Errorf("%w: %w: set Private, or TMPDIR, to another folder", pluginerr.ErrPrivate, err)
+	return fmt.Errorf("%w: %w: set plugin.Config.Private or TMPDIR to another folder", pluginerr.ErrPrivate, err)
 }
 
 // Make creates the folder if it does not exist. Before that, it removes folders

@@ -213,8 +213,8 @@ func (p *Process) explainStartFailure(ctx context.Context, params *Launch, err e
 	printed := p.runner.printedVersion()
 	switch {
 	case printed != nil && *printed != pluginfile.ProtocolVersion:
-		return fmt.Errorf("it uses plugin protocol version %d, but this host uses version %d: rebuild it with a "+
-			"matching assignkit version, or upgrade the host", *printed, pluginfile.ProtocolVersion)
+		return fmt.Errorf("it uses plugin protocol version %d, but this application uses version %d: rebuild it "+
+			"with a matching assignkit version, or upgrade the application", *printed, pluginfile.ProtocolVersion)
 	case p.runner.ID() == "":
 		return explainExecError(params.Path, err)
 	case errors.Is(err, context.DeadlineExceeded):

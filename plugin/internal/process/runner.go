@@ -112,7 +112,8 @@ func (r *runner) run(started chan<- error) {
 	}
 	stopWatchdog, err := startWatchdog(pid, r.id)
 	if err != nil {
-		r.out.Log.Debug("starting the watchdog failed; the plugin's children may outlive a killed host", "error", err)
+		r.out.Log.Debug("starting the watchdog failed; the plugin's children may outlive a killed application",
+			"error", err)
 	}
 
 	var reading sync.WaitGroup
@@ -305,7 +306,7 @@ func (r *runner) memoryHint(text string) string {
 	if r.memory <= 0 || runtime.GOOS != "linux" || !outOfMemory().MatchString(text) {
 		return ""
 	}
-	return fmt.Sprintf("; the host limits its memory to %d MiB (plugin.Config.Memory)", r.memory>>20)
+	return fmt.Sprintf("; the application limits the plugin's memory to %d MiB (plugin.Config.Memory)", r.memory>>20)
 }
 
 // The remaining methods implement go-plugin's Runner.

@@ -32,8 +32,8 @@ func Serve(assignor strategy.Assignor) {
 		panic("plugin: Serve: no assignor")
 	}
 	if os.Getenv(wire.Handshake.MagicCookieKey) != wire.Handshake.MagicCookieValue {
-		fmt.Fprintf(os.Stderr, "%[1]s is an assignor plugin (%[2]s) and must be started by a host. To use it, lock "+
-			"it:\n  assignctl plugin lock %[1]s\n",
+		fmt.Fprintf(os.Stderr, "%[1]s is an assignor plugin (%[2]s) and must be started by an application. "+
+			"To use it, lock it:\n  assignctl plugin lock %[1]s\n",
 			filepath.Base(os.Args[0]), assignor.Name())
 		os.Exit(1)
 	}

@@ -49,7 +49,8 @@ func (s *service) Describe(
 	defer recoverAsStatus(&err)
 
 	if describe.CanChange(s.assignor) {
-		slog.Warn("a plugin's host does not see strategy.Versioned; an edit applies at the next rebalance")
+		slog.Warn("a plugin cannot expose strategy.Versioned to the application; " +
+			"a changed policy applies only at the next rebalance")
 	}
 
 	_, notified := strategy.As[strategy.Notifier](s.assignor)
@@ -209,7 +210,7 @@ func sendDecided(ctx context.Context, group *strategy.Group, failure error) erro
 		err = grpc.SetTrailer(ctx, metadata.Pairs(wire.DecidedTrailer, string(encoded)))
 	}
 	if err != nil {
-		return fmt.Errorf("%w; sending the decided partitions: %w", failure, err)
+		return fmt.Errorf("%w; sending the partial assignment also failed: %w", failure, err)
 	}
 	return failure
 }

@@ -69,7 +69,7 @@ func TestUnsafeOrUnlockedPluginIsRefused(t *testing.T) {
 			name:  "another protocol",
 			setUp: func(t *testing.T, p place) { change(t, p, func(e *plugin.Locked) { e.Protocol = 2 }) },
 			want:  plugin.ErrStart,
-			words: "plugin protocol version 2, but this host uses version 1: rebuild it",
+			words: "plugin protocol version 2, but this application uses version 1: rebuild it",
 		},
 		{
 			name:  "no file",
@@ -197,7 +197,7 @@ func TestUnsafeOrUnlockedPluginIsRefused(t *testing.T) {
 				change(t, p, func(e *plugin.Locked) { e.SHA256["plan9/mips"] = sum })
 			},
 			want: plugin.ErrChanged,
-			words: "DIR/assignor-sticky is the executable for plan9/mips, and this is " + pluginfile.Platform() +
+			words: "DIR/assignor-sticky is the executable for plan9/mips, but this host is " + pluginfile.Platform() +
 				": install the one for this platform",
 		},
 	}

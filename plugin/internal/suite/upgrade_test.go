@@ -142,21 +142,21 @@ func TestFailedUpgradeKeepsTheOldVersion(t *testing.T) {
 			name:  "crashes when asked",
 			next:  script{fault: "crash"},
 			want:  plugin.ErrCrashed,
-			words: "self-test: group number 1, a new group: the plugin crashed",
+			words: "self-test: test group 1 (a new group): the plugin crashed",
 		},
 		{
 			name:  "hangs when asked",
 			next:  script{fault: "hang"},
 			time:  time.Second,
 			want:  plugin.ErrUnresponsive,
-			words: "self-test: group number 1",
+			words: "self-test: test group 1",
 		},
 		{
 			name:  "answers with an error",
 			next:  script{fault: "error"},
-			words: "self-test: group number 1, a new group: no such tenant",
+			words: "self-test: test group 1 (a new group): no such tenant",
 		},
-		{name: "answers with nothing", next: script{fault: "nothing"}, words: "self-test: group number 1"},
+		{name: "answers with nothing", next: script{fault: "nothing"}, words: "self-test: test group 1"},
 		{
 			name:  "is another version",
 			entry: func(e *plugin.Locked) { e.Version = "3" },
@@ -180,7 +180,8 @@ func TestFailedUpgradeKeepsTheOldVersion(t *testing.T) {
 			name: "changes its name in use",
 			next: script{name: "other"},
 			want: plugin.ErrChanged,
-			words: "it is now eager other but was eager sticky, which cannot change while it is in use: " +
+			words: `its assignor was "sticky" (eager) and is now "other" (eager), but the name and rebalance ` +
+				"protocol cannot change while the plugin is in use: " +
 				"give the plugin another name",
 		},
 		{

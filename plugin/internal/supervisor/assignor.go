@@ -238,7 +238,7 @@ func withDecided(failure error, table *strategy.Table, trailer metadata.MD) erro
 		partial.Decided, err = wire.Assignment(table, &response)
 	}
 	if err != nil {
-		return fmt.Errorf("%w; reading the decided partitions: %w", failure, err)
+		return fmt.Errorf("%w; reading the plugin's partial assignment also failed: %w", failure, err)
 	}
 	return partial
 }

@@ -62,7 +62,7 @@ var faultTable = map[string]fault{
 		"before it was ready", tail: "the cause"},
 	"standard output closed": {plugin: "mute", want: pluginerr.ErrStart, cause: "closed its standard output"},
 	"another version": {plugin: "version", want: pluginerr.ErrStart,
-		cause: "it uses plugin protocol version 2, but this host uses version 1"},
+		cause: "it uses plugin protocol version 2, but this application uses version 1"},
 	"another protocol": {
 		plugin: "netrpc", want: pluginerr.ErrStart, cause: "unsupported plugin protocol", tail: "netrpc",
 	},
@@ -133,7 +133,7 @@ var faultTable = map[string]fault{
 	"floods its output": {plugin: "floods", answers: true, cause: "plugin output exceeds the rate " +
 		"limit; dropped lines", tail: "lines="},
 	"no bound on memory": {plugin: "allocates", memory: 512 << 20, want: pluginerr.ErrCrashed,
-		cause: "it exited: exit status 2; the host limits its memory to 512 MiB (plugin.Config.Memory)",
+		cause: "it exited: exit status 2; the application limits the plugin's memory to 512 MiB (plugin.Config.Memory)",
 		tail:  "supervisor.allocate("},
 	"stopped before the handshake": {
 		plugin: "stops", expires: callTimeout, hung: "the cause", want: pluginerr.ErrUnresponsive,

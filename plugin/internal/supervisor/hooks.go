@@ -57,7 +57,8 @@ func (a *Assignor) UserData(topics []string) ([]byte, error) {
 		if err == nil {
 			return data, nil
 		}
-		a.Supervisor.log.Warn("getting a rollback's user data failed; using the newer version's", "error", err)
+		a.Supervisor.log.Warn("getting user data from the older plugin version failed during a rollback; "+
+			"asking the newer version", "error", err)
 	}
 
 	return a.askUserData(ctx, topics)

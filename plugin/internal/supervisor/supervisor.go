@@ -143,7 +143,7 @@ func (s *Supervisor) callHook(
 	// Hooks that keep timing out would cost the whole limit each time, and a
 	// simulated rebalance calls them for every member.
 	if left := hookBackoff.left(time.Now()); left > 0 {
-		return s.fail(op, fmt.Errorf("%w: its hooks are skipped for %s after %d timeouts",
+		return s.fail(op, fmt.Errorf("%w: its UserData and OnAssignment calls are skipped for %s after %d timeouts",
 			pluginerr.ErrUnresponsive, left.Round(time.Millisecond), hookBackoff.failures))
 	}
 	return s.callWithin(ctx, limit, op, rpc)

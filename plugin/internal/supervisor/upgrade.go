@@ -130,7 +130,7 @@ func selfTest(ctx context.Context, proc *instance, timeout time.Duration) error 
 			err = strategy.Validate(group, &assignment, decodeDescription(proc.Described).protocol)
 		}
 		if err != nil {
-			return fmt.Errorf("group number %d, %s: %w", i+1, group.Name, err)
+			return fmt.Errorf("test group %d (%s): %w", i+1, group.Name, err)
 		}
 
 		// The contract of strategy.Assignor says that the same group gives the
@@ -140,7 +140,7 @@ func selfTest(ctx context.Context, proc *instance, timeout time.Duration) error 
 			err = errors.New("two calls for the same group returned different assignments")
 		}
 		if err != nil {
-			return fmt.Errorf("group number %d, %s, again: %w", i+1, group.Name, err)
+			return fmt.Errorf("test group %d (%s), second call: %w", i+1, group.Name, err)
 		}
 	}
 	return nil

@@ -273,7 +273,8 @@ func shortened(text string) string {
 func decodeUnassigned(table *strategy.Table, columns *pluginproto.Unassigned) ([]strategy.Unassigned, error) {
 	count := len(columns.GetPartitions())
 	if count > table.Len() {
-		return nil, fmt.Errorf("%d partitions are unassigned, and the group has %d", count, table.Len())
+		return nil, fmt.Errorf("the response lists %d unassigned partitions, but the group has only %d",
+			count, table.Len())
 	}
 
 	// Check the lengths first, because decodeUnassignedAt relies on them.
@@ -289,7 +290,8 @@ func decodeUnassigned(table *strategy.Table, columns *pluginproto.Unassigned) ([
 	} {
 		omitted := column.optional && column.length == 0
 		if column.length != count && !omitted {
-			return nil, fmt.Errorf("%d partitions are unassigned, with %d %s", count, column.length, column.name)
+			return nil, fmt.Errorf("the response lists %d unassigned partitions, but has %d %s for them",
+				count, column.length, column.name)
 		}
 	}
 	if count == 0 {

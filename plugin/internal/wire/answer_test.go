@@ -299,17 +299,17 @@ func TestAssignmentRefusesInvalidResponses(t *testing.T) {
 			response: rest(&pluginproto.Unassigned{
 				Partitions: make([]int32, 6), Reasons: make([]pluginproto.Reason, 6),
 			}),
-			want: "6 partitions are unassigned, and the group has 5",
+			want: "lists 6 unassigned partitions, but the group has only 5",
 		},
 		{
 			name:     "no reasons",
 			response: rest(&pluginproto.Unassigned{Partitions: []int32{4}}),
-			want:     "1 partitions are unassigned, with 0 reasons",
+			want:     "lists 1 unassigned partitions, but has 0 reasons",
 		},
 		{
 			name:     "reasons of nothing",
 			response: rest(&pluginproto.Unassigned{Reasons: limit}),
-			want:     "0 partitions are unassigned, with 1 reasons",
+			want:     "lists 0 unassigned partitions, but has 1 reasons",
 		},
 		{
 			name:     "an unknown reason",
@@ -324,19 +324,19 @@ func TestAssignmentRefusesInvalidResponses(t *testing.T) {
 		{
 			name:     "members of nothing",
 			response: rest(&pluginproto.Unassigned{ForMembers: []int32{1}}),
-			want:     "0 partitions are unassigned, with 1 members",
+			want:     "lists 0 unassigned partitions, but has 1 members",
 		},
 		{
 			name:     "too many members",
 			response: rest(&pluginproto.Unassigned{Partitions: []int32{4}, Reasons: limit, ForMembers: []int32{1, 1}}),
-			want:     "1 partitions are unassigned, with 2 members",
+			want:     "lists 1 unassigned partitions, but has 2 members",
 		},
 		{
 			name: "too many others",
 			response: rest(&pluginproto.Unassigned{
 				Partitions: []int32{4}, Reasons: limit, WithPartitions: []int32{1, 1},
 			}),
-			want: "1 partitions are unassigned, with 2 other partitions",
+			want: "lists 1 unassigned partitions, but has 2 other partitions",
 		},
 		{
 			name:     "no such partition",

@@ -74,7 +74,8 @@ def serve(assignor, name=None, version=None):
     if _stdout is None:
         program = os.path.basename(sys.argv[0])
         sys.exit(
-            f"{program} is an assignor plugin ({service.name}) and must be started by a host. To use it, lock it:\n"
+            f"{program} is an assignor plugin ({service.name}) and must be started by an application. "
+            "To use it, lock it:\n"
             f"  assignctl plugin lock --env PATH {program}"
         )
     from .process import run

@@ -35,7 +35,7 @@ def run(service, stdout: int) -> None:
 
     host, folder = os.environ.get("PLUGIN_CLIENT_CERT"), os.environ.get("PLUGIN_UNIX_SOCKET_DIR")
     if not host or not folder:
-        sys.exit("the host must set both PLUGIN_CLIENT_CERT and PLUGIN_UNIX_SOCKET_DIR")
+        sys.exit("the application must set both PLUGIN_CLIENT_CERT and PLUGIN_UNIX_SOCKET_DIR")
     key, certificate = _certificate()
     pem = certificate.public_bytes(serialization.Encoding.PEM)
     credentials = grpc.ssl_server_credentials([(key, pem)], root_certificates=host.encode(), require_client_auth=True)

@@ -110,7 +110,7 @@ type values struct {
 // can download the module.
 const replaceAdvice = `
 assignkit is not a published module. Unless Go fetches it from your own Git
-host, first run this in the project, with your clone's absolute path for DIR:
+server, first run this in the project, with your clone's absolute path for DIR:
   go mod edit -require ` + module + `@v0.0.0 \
     -replace ` + module + `=DIR
 For a new project, --replace DIR does the same.

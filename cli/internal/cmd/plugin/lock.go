@@ -269,7 +269,7 @@ func (o *lockOptions) addForeign(l, before *pluginfile.Lock, b build) error {
 		return fmt.Errorf("it is built for %s and cannot run here, and %s has version %s of %q, not %s", b.platform,
 			o.lock, p.Version, name, o.version)
 	case b.isListed(before) && isOtherRelease(was, p):
-		return fmt.Errorf("%s lists its sha256 for %s, but the plugin is now %s; build it again for %s\n"+
+		return fmt.Errorf("%s lists this executable as %s, but the plugin is now %s; build it again for %s\n"+
 			"if that entry is wrong, remove it first:%s", o.lock, description(was), description(p), b.platform,
 			o.io.Suggest("plugin", "lock", "--lock", o.lock, "--remove", name))
 	}

@@ -30,7 +30,7 @@ func TestBadEditStartsNoRebalance(t *testing.T) {
 		wantErr string
 	}{
 		"unknown name": {rules: "name: p\neligible: membr.rack == 'a'\n", wantErr: "unknown name"},
-		"renamed":      {rules: "name: q\n", wantErr: "wire name"},
+		"renamed":      {rules: "name: q\n", wantErr: "the protocol name changed"},
 		"fails":        {rules: failingRules, loads: true, wantErr: "it fails"},
 		"low limit":    {rules: limitRules, loads: true, wantErr: "without an owner (2 limit)"},
 		"typo": {
