@@ -51,9 +51,11 @@ func newInit(io *iostreams.Streams) *cobra.Command {
 		Long: `Create a plugin project in Go or Python. It contains a working assignor, a test
 and a README with build instructions. Existing files are never overwritten.
 
-For Go, leave --replace out only if Go fetches assignkit from your own Git host.
-The flag writes an absolute path into go.mod. To build where that path is
-missing, run 'go mod vendor' first, which needs a path without spaces.`,
+assignkit is not a published module, so a Go project needs --replace with the
+path of your clone, unless Go fetches assignkit from your own Git server. The
+flag writes that path into go.mod, as an absolute path. To build on a machine
+without the clone, run 'go mod vendor' first. That command works only if the
+path has no spaces.`,
 		Example: `  assignctl plugin init pinned --replace ../assignkit
   assignctl plugin init tenants --language python --dir plugins/tenants`,
 		Args: cobra.ExactArgs(1),

@@ -42,8 +42,8 @@ STATE shows whether a plugin can run on this machine:
 
 -o wide adds the details.
 
-The exit code is 1 if the file of --lock does not exist, or no folder of
---folder does.`,
+The exit code is 1 if --lock names a file that does not exist, or if none of the
+directories given with --folder exists.`,
 		Example: `  assignctl plugin list
   assignctl plugin list --lock plugins/assignors.lock -o wide`,
 		Args: noPlace,

@@ -42,26 +42,29 @@ func newLock(io *iostreams.Streams, runF func(context.Context, *lockOptions) err
 		Use:   "lock PATH...",
 		Short: "Allow executables to run as plugins, by pinning their SHA-256",
 		Long: `Allow executables to run as plugins. The command starts each executable, reads
-its description and tests it on a few groups. The command then prints the
-plugin's permissions and adds the plugin to the lock file.
+its description and tests it on a few groups. The command then adds the plugin
+to the lock file, and prints the entry, including the environment variables that
+the plugin will receive.
 
 If any executable fails, nothing is locked. Commit the lock file to version
 control.
 
 The default lock file is assignors.lock, in the same directory as the
-executables. Programs look for the executables in the lock file's directory.
---lock selects another file.
+executables. --lock selects another file. By default, an application looks for
+the executables in the lock file's directory.
 
 The command cannot start an executable that was built for another platform. It
 only adds that executable's SHA-256 to the plugin's existing lock entry, which
 it finds by name. To create the entry, lock the executable for this platform
 first, or in the same command. --version checks that the entry has the version
-you expect. The command refuses an executable that the lock file lists for
-another version, a second one for the same platform, and one for Windows.
+you expect. The command refuses an executable that the lock file already lists
+under another version of the plugin. It also refuses two executables of one
+plugin for the same platform, and any executable for Windows.
 
 A plugin sees only the environment variables named with --env. A Python script
 needs --env PATH to find its interpreter and packages. Locking a plugin again
-keeps its variables. To drop them, add --remove NAME.`,
+keeps its variables. To drop them, add --remove with the plugin's name, which
+removes the old entry before the plugin is locked again.`,
 		Example: `  assignctl plugin lock plugins/assignor-pinned
   assignctl plugin lock --lock plugins/assignors.lock --version 1.2.0 \
     plugins/assignor-pinned build/darwin-arm64/assignor-pinned
@@ -279,8 +282,8 @@ func (o *lockOptions) addForeign(l, before *pluginfile.Lock, b build) error {
 	return nil
 }
 
-// isOtherRelease reports whether a host would refuse the builds of one entry
-// under the other. An executable that is unchanged, but describes itself
+// isOtherRelease reports whether an application would refuse the builds of one
+// entry under the other. An executable that is unchanged, but describes itself
 // differently, takes its description from outside, and so do the other builds.
 func isOtherRelease(was, is pluginfile.Locked) bool {
 	for _, platform := range []string{pluginfile.Platform(), pluginfile.AnyPlatform} {
@@ -291,7 +294,8 @@ func isOtherRelease(was, is pluginfile.Locked) bool {
 	return description(was) != description(is)
 }
 
-// description returns what a host compares with a plugin's own description.
+// description returns what an application compares with a plugin's own
+// description.
 func description(p pluginfile.Locked) string {
 	p.Constraints = false
 	return output.Clean(fmt.Sprintf("version %s (%s)", p.Version, kind(p)))

@@ -49,12 +49,14 @@ func newTest(io *iostreams.Streams) *cobra.Command {
 must follow. For example, an assignment must be complete and must not depend on
 the order of the input. The plugin can be written in any language.
 
-The built-in groups lack your topics and labels. To test a plugin's constraints,
-give --like a scenario that has them.
+The built-in groups do not have your topics and labels, so they may not trigger
+the plugin's constraints. To test those, pass a scenario file with your topics
+and labels to --like.
 
 The exit code is 3 if the plugin breaks a rule. For each fault, the command
-prints the smallest group that has it, which "assignctl assign" can read. What
-only may be a mistake, such as an idle member or a slow call, gets a note.
+prints the smallest group that shows the fault, in a form that
+"assignctl assign" can read. If something is suspicious but breaks no rule, such
+as an idle member or a slow call, the command only prints a note.
 
 An argument that contains "/" or begins with "assignor-" is a PATH. The
 executable at that path runs even if it is not locked. Any other argument is a
@@ -90,7 +92,7 @@ NAME from the lock file.`,
 	flags.BoolVar(&opts.rules.Limit, "limit", false, "allow unassigned partitions when members have reached a limit")
 	flags.StringVar(&opts.like, "like", "",
 		"also test on the starting group of the scenario `FILE`, and on variations of it")
-	flags.BoolVar(&opts.full, "full", false, "show large groups, and all that the plugin logs")
+	flags.BoolVar(&opts.full, "full", false, "show large groups in full, and the plugin's whole log")
 	return cmd
 }
 

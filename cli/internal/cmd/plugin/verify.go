@@ -38,8 +38,9 @@ stop early. A lock file without plugins fails too.
 
 To check a release on one machine, name its executables. They may be built for
 any platform. The command compares only their checksums with the lock file, and
-runs none. Each locked executable that you do not name is a doubt, which fails
-with --strict.`,
+runs none. If the lock file lists an executable that you did not name, the
+command reports a doubt: something that it could not check. With --strict, a
+doubt makes the command fail.`,
 		Example: `  assignctl plugin verify --lock plugins/assignors.lock
   assignctl plugin verify --lock assignors.lock --folder plugins
   assignctl plugin verify --lock plugins/assignors.lock plugins/assignor-pinned`,
@@ -80,8 +81,8 @@ func runVerify(o *verifyOptions) error {
 	return o.verifyInstalled(l)
 }
 
-// verifyInstalled checks that a host on this platform would accept each locked
-// plugin.
+// verifyInstalled checks that an application on this platform would accept each
+// locked plugin.
 func (o *verifyOptions) verifyInstalled(lock *pluginfile.Lock) error {
 	found, err := pluginfile.Find(o.place.lock, o.place.folders)
 	if err != nil {

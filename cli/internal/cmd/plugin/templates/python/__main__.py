@@ -1,4 +1,4 @@
-"""Serves the assignor to the host that starts this plugin."""
+"""Serves the assignor to the application that starts this plugin."""
 
 from assignkit_plugin import serve
 from assignor import Assignor

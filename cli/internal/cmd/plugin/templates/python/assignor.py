@@ -4,23 +4,28 @@ from assignkit_plugin import Choice, Chooser, Member
 
 
 class Assignor(Chooser):
-    # Members must agree on the name, so renaming it in a running group takes
-    # two deploys.
+    # The protocol name that members offer when they join the group. All members
+    # must offer a common name, so renaming the assignor in a running group takes
+    # two deploys: one that offers both names, and one that drops the old name.
     name = "cooperative-{{.Name}}"
     version = "0.1.0"  # appears in the lock file; raise it with each release
-    # Previews judge this assignor by its partition counts. Remove this line if
-    # your policy has another aim.
+    # This assignor aims at even partition counts, so previews such as
+    # "assignctl simulate" judge its assignments by those counts. Remove the next
+    # line if your policy has another aim.
     balances_partitions = True
 
     def choose(self, c: Choice) -> Member | None:
-        """Returns the one of c.members that reads c.partition of c.topic.
+        """Returns the member that should read c.partition of c.topic.
 
-        This policy evens out the partitions by capacity. It is sticky: a
-        partition stays with its owner unless another member has a lower load.
-        Replace it with your own.
+        The result is one of c.members, or None to leave the partition unread.
 
-        Any member may be the leader, so the result must depend only on c. Do
-        not use the time, random numbers, the order of a set, or earlier calls.
+        This policy evens out the partitions in proportion to the members'
+        capacities. It is sticky: a partition stays with its owner unless
+        another member has a lower load. Replace it with your own policy.
+
+        Any member may become the group leader and run this method, and all must
+        reach the same result. So the result must depend only on c. Do not use
+        the time, random numbers, the order of a set, or earlier calls.
         """
 
         def load(member: Member) -> float:
