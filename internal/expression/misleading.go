@@ -1,8 +1,8 @@
 package expression
 
-// This file finds valid expressions that do otherwise than they read, which
-// Compile refuses. Stored files must still load, so each check leaves out the
-// cases that read as they work.
+// This file finds valid expressions that do not do what they appear to do, so
+// that Compile can refuse them. Existing files must still load, so each check
+// accepts the cases in which the expression does what it appears to do.
 
 import (
 	"fmt"

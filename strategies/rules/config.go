@@ -53,17 +53,21 @@ type Config struct {
 	// Limit returns the maximum number of partitions for the member, 0 or more,
 	// rounded down. By default, there is no limit.
 	Limit string
-	// Spread returns a boolean, a number or a string. Within a topic, partitions
-	// with equal values form a class. Each class is spread evenly before the
-	// totals are evened out. Spread can be combined only with Eligible, Capacity,
-	// AllowUnread and Budget.
+	// Spread returns a boolean, a number or a string. Within a topic,
+	// partitions with equal values form a class. The assignor first spreads
+	// each class evenly over the members, and then evens out the members'
+	// totals. Spread can be combined only with Eligible, Capacity, AllowUnread
+	// and Budget.
 	Spread string
-	// AllowUnread returns true if the other rules may leave the partition without an
-	// owner. It changes no assignment, and only sets [strategy.Unassigned.Intended].
+	// AllowUnread returns true if it is acceptable that the other rules leave
+	// the partition without an owner. It changes no assignment. It only sets
+	// [strategy.Unassigned.Intended], which marks the partition as unread on
+	// purpose.
 	AllowUnread string
-	// ByLoad balances measured load as the load assignor does, within Eligible,
-	// Together and Limit. [New] fails if it is combined with another rule, or
-	// with an option other than Budget. In a file, write "balance: load".
+	// ByLoad balances measured load as the load assignor does, while obeying
+	// Eligible, Together and Limit. [New] fails if ByLoad is combined with
+	// Weight, Capacity, Prefer or Spread, or with an option other than Budget.
+	// In a file, write "balance: load".
 	ByLoad bool
 
 	// Tolerance is the fraction by which a member's load may differ from its
@@ -77,19 +81,24 @@ type Config struct {
 	Hysteresis float64
 	// MaxMoves limits how many partitions one rebalance takes from owners that
 	// could keep them. 0 means no limit. A negative value allows no such moves.
-	// The limit covers all rounds of a cooperative rebalance. A round that
-	// places partitions without an owner may be the second, so it takes none.
+	//
+	// The limit covers all rounds of a cooperative rebalance together. A round
+	// that places partitions without an owner may be the second round, after
+	// the first has used up the limit. So such a round takes no partition from
+	// an owner that could keep it.
 	MaxMoves int
 	// Locality gives rack locality priority over stickiness, like the sticky
-	// assignor's Locality option. It can be combined with the Eligible and
-	// Capacity rules. [New] fails if Locality is combined with any other rule,
-	// with MaxMoves, or with a positive Tolerance or Hysteresis.
+	// assignor's Locality option. It can be combined with the Eligible,
+	// Capacity and AllowUnread rules. [New] fails if Locality is combined with
+	// any other rule, with MaxMoves, or with a positive Tolerance or
+	// Hysteresis.
 	Locality bool
 	// LocalityMoves limits how many extra partitions each rebalance moves for
 	// Locality, beyond the moves needed for balance. 0 means no limit.
 	LocalityMoves int
-	// LeaderRacks makes Locality count only the leader's rack as local. Where
-	// that rack is unknown, all replicas count.
+	// LeaderRacks makes Locality treat only the rack of the partition's leader
+	// as local. Where that rack is unknown, the racks of all replicas are
+	// local.
 	LeaderRacks bool
 	// PerTopic spreads each topic evenly before it evens out the totals, like the
 	// sticky assignor's PerTopic option. It can be combined with the same rules

@@ -19,11 +19,18 @@ var (
 )
 
 // Constraints evaluates the rules eligible, together and limit; see
-// [strategy.Constrainer]. Where one of them fails, it logs a warning and allows
-// nothing new: a member is eligible only for what it owns, its limit is its
-// partition count, and a partition stays with its owner. The rest of the group
-// is not affected. Values that compare wrongly, as in "8Gi" >= "16Gi", only
-// cause a warning, and the rule applies as written.
+// [strategy.Constrainer]. If a rule fails for a member or partition,
+// Constraints logs a warning and allows nothing new there. The rest of the
+// group is not affected.
+//
+//   - If eligible fails, the member is eligible for the partition only if it
+//     already owns it.
+//   - If limit fails, the member's limit is the number of partitions that it
+//     owns.
+//   - If together fails, the partition stays with its owner.
+//
+// A misleading comparison, such as "8Gi" >= "16Gi", only causes a warning, and
+// the rule applies as written.
 func (a *Assignor) Constraints(ctx context.Context, table *strategy.Table) (strategy.Constraints, error) {
 	return a.constraints(ctx, table, a, true)
 }
@@ -76,8 +83,8 @@ func (r *run) constraintFailed(err error) error {
 	return nil
 }
 
-// misread returns the error of a rule that gives another result than it reads.
-// A lenient run logs it and returns nil. All members may share a label, so
+// misread returns the error of a rule that makes a misleading comparison. A
+// lenient run logs it and returns nil. All members may share a label, so
 // allowing no new owner could leave a whole group unread after a deploy.
 func (r *run) misread(err error) error {
 	if !r.lenient {

@@ -1,12 +1,26 @@
 // Package rules assigns partitions by declarative rules. Expressions define
 // which members are eligible for a partition, partition weights, member
 // capacities and preferences, and which partitions stay together or apart. See
-// docs/assign/write-rules.md for a guide.
+// docs/assign/write-rules.md for a guide, and docs/reference/rules.md for the
+// variables and functions. This comment specifies the details.
+//
+// # Terms
+//
+//   - A rule is one expression, named after its field in the rules file, such
+//     as eligible or weight.
+//   - The constraints are the rules eligible, together and limit. A fallback,
+//     the assignor that takes over when an assignment fails, obeys them too.
+//   - A together set consists of the partitions for which together has the same
+//     value. They go to one member.
+//   - A class consists of the partitions of one topic for which spread has the
+//     same value. They are spread evenly over the members.
+//   - A signal is a measured value of a partition or a member, such as lag.
+//   - A draining member is giving up its partitions, as it does during
+//     shutdown.
 //
 // # Missing values
 //
-// A missing label reads as "", and outside the constraints and spread a missing
-// signal reads as 0, unless the expression tests for nil:
+// A missing label reads as "", unless the expression tests for nil:
 //
 //	Expression                       Label is missing   Label is ""
 //	member.labels.tier == ""         true               true
@@ -15,14 +29,16 @@
 //	"tier" not in member.labels      true               false
 //	member.labels.tier ?? "bronze"   "bronze"           ""
 //
-// Further rules apply:
+// In the same way, a missing signal reads as 0. The exceptions are weight, the
+// constraints and spread, each of which has a section below. Also:
 //
-//   - ?? and == nil also detect a missing signal, an index out of range and an
-//     unknown value such as member.rack.
+//   - ?? and == nil detect a missing signal too, and an index out of range, and
+//     an unknown value such as member.rack.
 //   - member.labels?.tier is the same as member.labels.tier. list?.[3] is nil
 //     if the index is out of range.
-//   - Text keeps its absence in a list: after map or filter, # == nil is true
-//     for a missing label, and false for one that is "".
+//   - A missing label is still missing when it is an element of a list. After
+//     map or filter, # == nil is true for a missing label, and false for a
+//     label that is "".
 //   - Put ?? directly after the value, as in lower(member.labels.tier ?? "x").
 //     Putting it after the call is an error.
 //   - first, last, find, min and max return nil if there is no such element.
@@ -38,101 +54,128 @@
 //   - len, indexOf, lastIndexOf and slices such as partition.topic[0:2] count
 //     characters.
 //   - hash(value) turns a string or an integer into an integer from 0 to
-//     2³¹ − 1. It is the first 31 bits of the SHA-256 of the text or the
-//     decimal digits, so it is the same in every process and release.
+//     2³¹ − 1. The result is the first 31 bits of the SHA-256 of the text or
+//     the decimal digits, so it is the same in every process and release.
 //
 // # Refused expressions
 //
-// These are valid in expr, but would do otherwise than they read. Loading them
-// fails with the spelling that works:
+// The following expressions are valid in expr, but do not do what they appear
+// to do. Loading one fails, and the error shows what to write instead.
 //
-//   - "a; b", which means b alone.
-//   - "eligible: ! (a)", in which YAML drops the !.
-//   - "n // 2" or "12 // n", if what follows // could be a divisor. A date is a
-//     comment. So is a word or a constant calculation after a number, unless
-//     let declares that word.
-//   - A // comment outside a | block, if YAML joins the next line of code to it.
-//   - partition.number / 2 in together or spread, or beside ==, != or in. It is
-//     0, 0.5, 1 and so on.
-//   - partition.lag, partition.rate or partition.number alone in spread, which
-//     would make a class of almost every partition.
-//   - A condition in together, which also joins all partitions for which it is
-//     false. A field, n % 2 == 0 and n < count / 2 read as two sets, and load.
-//   - A value of together that does not read partition, such as false or 2. To
-//     make one set of all partitions, write true, 0, 1, a text or group.name.
-//   - matches "\borders\b", in which each \b is a backspace.
-//   - n in [3-5], which means n in [-2].
-//   - group.members_with["zone"], which is always empty. A key is "name=value".
-//   - n ^ 1, which is a power, unless it is part of a numeric rule and n is not
-//     the partition's number.
+//   - "a; b" evaluates to b alone.
+//   - "eligible: ! (a)" negates nothing, because YAML drops the !.
+//   - "n // 2" and "12 // n" do not divide, because // begins a comment. A
+//     comment is refused only if its text could be a divisor. A date is always
+//     accepted as a comment. After a number, so is a calculation with
+//     constants, or a word that let does not declare.
+//   - Outside a | block, YAML joins lines. A // comment is refused if it would
+//     swallow the next line of code.
+//   - partition.number / 2 is 0, 0.5, 1 and so on, not a whole number. It is
+//     refused in together and spread, and beside ==, != or in.
+//   - partition.lag, partition.rate or partition.number alone in spread would
+//     put almost every partition into a class of its own.
+//   - A condition in together also puts all partitions for which it is false
+//     into one set. A condition is accepted only if it plainly means two sets:
+//     a boolean field, n % 2 == 0 or n < count / 2.
+//   - A value of together that does not read partition, such as false or 2,
+//     puts all partitions into one set. If you want that, write true, 0, 1, a
+//     string or group.name.
+//   - In matches "\borders\b", each \b is a backspace, not a word boundary.
+//   - n in [3-5] means n in [-2].
+//   - group.members_with["zone"] is always empty, because the keys have the
+//     form "name=value".
+//   - n ^ 1 is a power, not an exclusive or. It is accepted only in a rule that
+//     returns a number, and only if n is not the partition's number.
 //
 // # Sizes, durations and versions
 //
-// As text, "8Gi" is greater than "16Gi", "2m" is less than "30s", and "v1.9" is
-// greater than "v1.10". A rule fails if such values would give it another
-// result than their text does. If both are literals, the rules do not load.
-// Ids, hosts, racks and topics are names, and are always compared as text.
+// Labels are compared as text. As text, "8Gi" is greater than "16Gi", "2m" is
+// less than "30s", and "v1.9" is greater than "v1.10". So when a rule compares
+// two sizes, durations or versions, the assignor also compares their values. If
+// the two results differ, the rule fails. If both operands are literals, the
+// rules do not even load. IDs, hosts, racks and topics are names, so they are
+// always compared as text, without this check.
 //
-// 1.9 and 1.10 are decimals, unless an operand's name has the word "version",
-// "ver" or "release". The suffix m means a thousandth beside a plain number, as
-// for CPUs, a megabyte beside a size, and a minute beside a duration.
+// The check takes 1.9 and 1.10 for decimal numbers, unless the name of an
+// operand contains the word "version", "ver" or "release". The meaning of the
+// suffix m depends on the other operand. Beside a plain number it is a
+// thousandth, as for CPUs. Beside a size it is a megabyte, and beside a
+// duration it is a minute.
 //
 // # Missing signals in weight
 //
-// If weight needs a signal that any subscribed topic lacks, every partition
-// weighs 1. Mixing measured and guessed weights would overload the owners of
-// the guessed partitions. Only partition.lag falls back to the group's weights,
-// if it has any.
+// If weight needs a signal that any subscribed topic lacks, every partition of
+// every topic weighs 1. The reason is that mixing measured and guessed weights
+// would overload the owners of the partitions whose weights were guessed.
+//
+// Only partition.lag has a substitute. If no topic has a measured lag, and the
+// group's topics have weights, partition.lag reads those weights.
 //
 // # Missing signals in constraints
 //
 // The rules eligible, together and limit never read a missing signal as 0. If
-// one of them reads such a signal without a default or a test for nil, it has
-// failed for that member or partition, and allows nothing new there; see "Errors
-// during evaluation". The assignment does not fail, and the other rules still
-// apply. This holds for partition.lag, partition.rate and the entries of
-// partition.signals and member.signals. A read that &&, || or ?: skips does not
-// count.
+// one of them reads a missing signal without a default or a test for nil, the
+// rule fails for that member or partition. The assignor then allows nothing new
+// there, as "Errors during evaluation" describes for a fallback. The assignment
+// as a whole does not fail, and the other rules still apply.
+//
+// This holds for partition.lag and for the entries of partition.signals and
+// member.signals. It does not hold for partition.rate, partition.active and the
+// uptimes, which have defaults. A rule does not fail because of a signal that
+// &&, || or ?: keeps it from reading.
 //
 // # Missing signals in spread
 //
-// The rule spread assumes no value either, not even for partition.active or
-// partition.rate. If it reads a missing one without a default or a test for nil,
-// the partition's class is not known. Such a partition moves only if its owner
-// leaves, drains or may no longer own it. The other partitions are spread as
-// usual, and [strategy.Assignment.Stopped] names the cause. If only some brokers
-// fail to respond, the leader gives their partitions the topic's average lag and
-// rate; see [strategy.Signals]. The rule then takes that average as measured.
+// The rule spread never assumes a value for a missing signal, not even for
+// partition.active or partition.rate. If it reads a missing signal without a
+// default or a test for nil, the partition's class is unknown. Such a partition
+// moves only if its owner leaves, drains or may no longer own it. The other
+// partitions are spread as usual, and [strategy.Assignment.Stopped] names the
+// cause.
+//
+// If only some brokers fail to respond, the signals are not missing. The group
+// leader gives those brokers' partitions the topic's average lag and rate, and
+// the rule treats the averages as measured; see [strategy.Signals].
 //
 // # Options
 //
-// Partitions that must move, off a draining member or to make room within a
-// limit, do not count for max_moves. A member that stops drains before it leaves,
-// and each of the two rebalances may move up to max_moves.
+// max_moves does not limit the moves that are necessary: those off a draining
+// member, and those that make room within a limit. A member that stops first
+// drains and then leaves. That takes two rebalances, each of which may move up
+// to max_moves other partitions.
 //
 // With spread, locality, per_topic or host, it is an error to set max_moves, or
 // a tolerance or hysteresis above 0.
 //
 // # Errors during evaluation
 //
-// These fail the assignment, with an error that names the member and partition:
+// These problems fail the assignment, with an error that names the member and
+// partition:
 //
 //   - division or % by zero, overflow, or a non-finite result anywhere in an
 //     expression;
 //   - int or float of a non-numeric string;
-//   - a result that is wrong because sizes, durations or versions compare as
-//     text, or because a range such as 1..2 has no fraction such as 1.5;
+//   - a misleading comparison: sizes, durations or versions whose order as text
+//     gives the wrong result, or a fraction such as 1.5 that is tested against
+//     a range such as 1..2, which has only whole numbers;
 //   - an index out of range, or a result outside the field's range.
 //
-// A rule may fail without harm for a member or partition that eligible
-// excludes. If a constraint fails, a fallback allows nothing new:
+// The assignment does not fail if a rule fails only for a member or partition
+// that eligible excludes.
 //
-//   - eligible: the member may keep the partition, but cannot get it.
-//   - limit: the member gets no more partitions than it has.
-//   - together: the partition stays with its owner, or without one.
+// After a failed assignment, a fallback evaluates the constraints. Where a
+// constraint fails, the fallback allows nothing new:
 //
-// A wrong comparison or range is the exception. A fallback and sticky's Within
-// apply such a constraint as written, and log a warning.
+//   - If eligible fails, the member may keep the partition if it owns it, but
+//     cannot get it otherwise.
+//   - If limit fails, the member gets no more partitions than it has.
+//   - If together fails, the partition stays with its owner, or stays
+//     unassigned if it has no owner.
+//
+// A misleading comparison is treated differently. A fallback, and the sticky
+// assignor's Within option, apply such a constraint as written and log a
+// warning. All members may share a label, so allowing nothing new could leave
+// the whole group's partitions unread after a deploy.
 //
 // # Limits
 //
@@ -143,8 +186,9 @@
 //   - A range is allowed only after "in".
 //   - List elements are numbers, strings and booleans.
 //   - One evaluation takes at most 5 million steps, and one assignment by
-//     default 500 million. Evaluation also stops at the assignment's deadline.
-//     Past either limit, all later evaluations fail too.
+//     default 500 million. Once either limit is exceeded, all later evaluations
+//     in that assignment fail too. Evaluation also stops at the assignment's
+//     deadline.
 //   - Functions that could exhaust memory or are not deterministic, such as
 //     repeat, reduce and now, are unavailable.
 package rules

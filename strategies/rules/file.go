@@ -25,9 +25,11 @@ import (
 // problem is logged once. An unreadable file is retried on every call. A file
 // that is not regular, such as a pipe, is read only once, by [Open].
 //
-// Members of a group may briefly have different versions of the rules. The
-// leader's version decides, and a consumer that leads applies an edit by itself.
-// It keeps using the rules that it has accepted if it rejects an edit.
+// Members of a group may briefly have different versions of the rules. Only the
+// group leader assigns, so its version decides. When the leader is a consumer,
+// it notices an edit, tries the new rules on the group, and starts a rebalance
+// if they move a partition. If the consumer rejects the edit, it keeps using
+// the rules that it last accepted.
 type File struct {
 	path   string
 	logger *slog.Logger
@@ -164,8 +166,8 @@ func (f *File) latest() *Assignor {
 }
 
 // PolicyVersion implements [strategy.Versioned]. It reloads the file if it has
-// changed, and returns the first 12 digits of the SHA-256 of the rules in
-// effect.
+// changed. The version is the first 12 digits of the SHA-256 of the text whose
+// rules are in effect.
 func (f *File) PolicyVersion() (version string, complete time.Time, refused error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()

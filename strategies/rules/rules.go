@@ -26,41 +26,46 @@ import (
 //  1. Members get only partitions for which they are eligible, up to their
 //     limit. Partitions that belong together go to one member. If no member may
 //     own them all, they are split and a warning is logged.
-//  2. Load/capacity ratios are even, within the tolerance and hysteresis.
+//  2. The members' ratios of load to capacity are even, within the tolerance
+//     and hysteresis.
 //  3. As little weight as possible moves, and no more partitions than MaxMoves.
 //  4. Partitions that need a new owner go to the preferred member.
 //
-// With [Config.Locality], as few partitions as possible go to members outside
-// their replicas' racks. Locality ranks between objectives 2 and 3. The result
-// is then optimal for balance, locality and movement, in that order.
+// Some settings add or replace objectives:
 //
-// With [Config.PerTopic], even topics rank between objectives 1 and 2. With
-// [Config.Spread], even classes do.
+//   - With [Config.Locality], as few partitions as possible go to members
+//     outside their replicas' racks. This objective ranks between 2 and 3. The
+//     result is then optimal for balance, locality and movement, in that order.
+//   - With [Config.PerTopic], each topic is spread evenly over the members.
+//     With [Config.Spread], each class of partitions is. Either objective ranks
+//     between 1 and 2.
+//   - With [Config.Host], the hosts' totals are even. This objective ranks
+//     between 2 and 3.
+//   - With [Config.ByLoad], the load assignor takes the place of objectives 2
+//     to 4.
 //
-// With [Config.Host], even hosts rank between objectives 2 and 3.
-//
-// With [Config.ByLoad], the load assignor takes the place of objectives 2 to 4.
-//
-// If all partitions or together sets weigh the same, the result is that of the
-// sticky assignor with the same constraints, unless all loads are within the
-// tolerance. With unequal weights or with preferences, or if a limit or MaxMoves
-// is in the way, it is close to optimal; see internal/balance/weighted.
+// If all partitions or together sets weigh the same, the assignment is the one
+// that the sticky assignor would make with the same constraints, unless all
+// loads are already within the tolerance. The assignment is only close to
+// optimal if weights differ, if there are preferences, or if a limit or
+// MaxMoves prevents the best result; see internal/balance/weighted.
 //
 // A partition with no eligible member is unassigned with
 // [strategy.ReasonIneligible]. If all eligible members are at their limit, the
 // reason is [strategy.ReasonLimit]. But if a subscriber of the topic has no
 // partitions at all, the reason is ReasonIneligible instead of ReasonLimit.
 //
-// If a partition or a together set fits no member's limit, the assignor first
-// moves others to make room. It never leaves those unassigned for it. If the
-// search for room gives up, the assignment reports that it stopped at
-// "repacking". If a together set still does not fit, its partitions with the
-// fewest eligible members stay unassigned, so that others can take the rest.
+// If a partition or a together set fits within no member's limit, the assignor
+// first moves other partitions to make room. It never leaves those other
+// partitions unassigned to make room. If the search for room gives up,
+// [strategy.Assignment.Stopped] reports "repacking". If a together set still
+// does not fit, the assignor leaves the set's partitions with the fewest
+// eligible members unassigned, so that a member can take the rest of the set.
 //
 // Assign fails if a numeric rule returns a value that is not a number, is
 // infinite, or is out of range. The error names the member and partition.
-// Passing a missing label to the rule function number() is not an error. Nor
-// is a failure for a member or partition that the rule eligible excludes.
+// Assign does not fail if the rule function number() is passed a missing label,
+// or if a rule fails only for a member or partition that eligible excludes.
 type Assignor struct {
 	config  Config
 	reports *reports

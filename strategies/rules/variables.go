@@ -17,7 +17,7 @@ import (
 // memberVariables holds the fields that a rule can read from "member". The doc
 // tags appear in docs/reference/rules.md.
 type memberVariables struct {
-	ID       string            `expr:"id" doc:"Member ID, which changes at every start, also if static."`
+	ID       string            `expr:"id" doc:"Member ID. It changes at every restart, even for a static member."`
 	Instance string            `expr:"instance" doc:"Instance ID of a static member, otherwise empty."`
 	Host     string            `expr:"host" doc:"Value of the host label, or empty."`
 	Rack     string            `expr:"rack" doc:"The member's rack, or empty."`
@@ -38,7 +38,7 @@ type partitionVariables struct {
 	Weight float64  `expr:"weight" doc:"Supplied weight, such as bytes per second, or 1 if unknown."`
 
 	LeaderRack string             `expr:"leader_rack" doc:"Rack of the leader broker, or empty if unknown."`
-	Lag        float64            `expr:"lag" doc:"Records after the committed offset. If not measured, it equals partition.weight, except in a constraint."`
+	Lag        float64            `expr:"lag" doc:"Records after the committed offset. If lag is not measured, the supplied weight stands in. Without either, it is a missing signal in weight, spread and the constraints, and 1 elsewhere."`
 	Rate       float64            `expr:"rate" doc:"Records produced per second, or 0 if unknown."`
 	Active     bool               `expr:"active" doc:"False if the application's active signal is 0, meaning nothing to read."`
 	Signals    map[string]float64 `expr:"signals" doc:"All signals for the partition, including lag and rate."`
