@@ -72,9 +72,10 @@ func Open(cfg Config) (*Catalog, error) {
 }
 
 // Load returns the named plugin, whose executable is called assignor-NAME. The
-// plugin must be locked for this platform and be in one of the folders. On
-// first use, the host checks the plugin's SHA-256 and starts its process. The
-// caller must close the assignor.
+// lock file must list the plugin for this platform, and the executable must be
+// in one of [Config.Folders]. Load starts no process. When the plugin is first
+// used, the catalog checks its SHA-256 and starts it. The caller must close the
+// assignor.
 func (c *Catalog) Load(name string) (*Assignor, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -188,18 +189,19 @@ type Config struct {
 	// CallTimeout limits each Assign call, unless its context has an earlier
 	// deadline. The default is 5 s.
 	CallTimeout time.Duration
-	// NoticeTimeout limits each UserData and OnAssignment call, not counting the
-	// plugin's start. The default is 1 s.
+	// NoticeTimeout limits each UserData and OnAssignment call, not counting
+	// the time that the plugin needs to start. The default is 1 s.
 	NoticeTimeout time.Duration
 	// Memory limits the writable memory of a plugin process, in bytes. It is
 	// enforced only on Linux. The process also gets GOMEMLIMIT, the soft limit
 	// of Go's garbage collector, set to three quarters of this value. The
 	// default is 2 GiB. A negative value means no limit.
 	Memory int64
-	// Private is the folder in which the host creates a private subfolder.
-	// Executables are copied there, verified and run, so the file system must
-	// allow execution. The plugins' sockets go there too, or to a folder in
-	// /tmp if the path is too long for a socket. The default is os.TempDir().
+	// Private is the folder in which the application creates a private
+	// subfolder. Executables are copied there, verified and run, so the file
+	// system must allow execution. The plugins' sockets go there too, or to a
+	// folder in /tmp if the path is too long for a socket. The default is
+	// os.TempDir().
 	Private string
 	// Logger receives the plugins' log output and lifecycle events, each with
 	// the plugin's name. The default is slog.Default().

@@ -52,11 +52,12 @@ var (
 // An Error reports a failed operation on a plugin.
 type Error struct {
 	Plugin string // the plugin's name
-	// Op is the operation: "load", "start", "describe", "assign", "user data",
-	// "on assignment", "self-test" or "upgrade".
+	// Op is the operation: "load", "start", "describe", "assign",
+	// "constraints", "balance", "user data", "on assignment", "self-test" or
+	// "upgrade".
 	Op string
-	// Err wraps one of this package's Err values, unless it is the assignor's
-	// own error.
+	// Err is the cause. It wraps one of this package's Err values, unless it is
+	// an error that the plugin's assignor has returned.
 	Err    error
 	Stderr string // the plugin's last output, up to 2 KiB, if it crashed or hung
 }

@@ -19,8 +19,8 @@ func ExampleServe() {
 	plugin.Serve(sticky.Assignor{})
 }
 
-// A host adds a plugin to a lock file, loads the plugin and calls it. The
-// example runs its own executable as the plugin, so that it needs no second
+// An application adds a plugin to a lock file, loads the plugin and calls it.
+// The example runs its own executable as the plugin, so that it needs no second
 // program.
 func Example() {
 	if filepath.Base(os.Args[0]) == "assignor-sticky" {

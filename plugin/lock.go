@@ -33,7 +33,7 @@ type Locked struct {
 	// Signals lists the signals that the plugin uses, sorted. See
 	// [strategy.SignalUser].
 	Signals []string
-	// Environment names the host's environment variables that the plugin
+	// Environment names the application's environment variables that the plugin
 	// receives.
 	Environment []string
 	// SHA256 maps each platform to the executable's SHA-256, in hexadecimal. A
@@ -70,9 +70,9 @@ func (l *Lock) file() *pluginfile.Lock {
 
 // Unlocked starts the executable at path as a plugin and returns it as an
 // assignor. It is meant for a plugin's own tests: it reads no lock file and
-// trusts the executable. environment names the host's environment variables to
-// pass to the plugin. cfg.Lock and cfg.Folders are ignored. The caller must
-// close the assignor.
+// trusts the executable. environment names the application's environment
+// variables to pass to the plugin. cfg.Lock and cfg.Folders are ignored. The
+// caller must close the assignor.
 func Unlocked(ctx context.Context, cfg Config, path string, environment ...string) (*Assignor, error) {
 	inner, err := supervisor.Unlocked(ctx, cfg.forSupervisors(), path, environment...)
 	if err != nil {
@@ -82,9 +82,10 @@ func Unlocked(ctx context.Context, cfg Config, path string, environment ...strin
 }
 
 // Describe runs the executable at path, without checking it against a lock
-// file. It reads the plugin's description, runs a self-test, and returns a lock
-// file entry. environment names the host's environment variables to pass to the
-// plugin. cfg.Lock and cfg.Folders are ignored.
+// file, and returns a lock file entry for it. It reads the plugin's description
+// and runs a self-test, which validates the plugin's assignments for a few
+// small groups. environment names the application's environment variables to
+// pass to the plugin. cfg.Lock and cfg.Folders are ignored.
 func Describe(ctx context.Context, cfg Config, path string, environment ...string) (Locked, error) {
 	entry, err := supervisor.Describe(ctx, cfg.forSupervisors(), path, environment...)
 	return Locked(entry), err

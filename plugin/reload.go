@@ -10,11 +10,15 @@ import (
 	"github.com/assignkit/assignkit/internal/pluginfile"
 )
 
-// Reload reads the lock file again and upgrades each plugin in use whose entry
-// has changed. The new executable is started, and must match its entry and pass
-// a self-test. It then replaces the old process, which finishes its calls and
-// exits. A consumer keeps the old process until the new version has passed a dry
-// run on its group. Reload does not wait for that.
+// Reload reads the lock file again, and upgrades each plugin in use whose entry
+// has changed. It starts the new executable, which must match its entry and
+// pass a self-test on a few small groups. The new process then replaces the old
+// process, which finishes its calls and exits.
+//
+// A consumer keeps the old process running until the new version has passed a
+// dry run, which is a trial Assign on the consumer's own group. Reload does not
+// wait for the dry run. The private copy of the old executable is removed when
+// the old process exits.
 //
 // The old version stays in use if the new executable fails or is not locked, or
 // if ctx is done first.
@@ -23,9 +27,9 @@ import (
 // use. A plugin that was removed from the lock file is stopped, and fails with
 // [ErrNotLocked] until it is locked again.
 //
-// A host also rereads the lock file without Reload: when it starts a plugin and
-// finds a different executable, and when it loads a plugin that was locked
-// after Open. An old version's copy is removed when its process exits.
+// The catalog also reads the lock file again in two cases without a call of
+// Reload. One is when it starts a plugin and finds a different executable. The
+// other is when Load asks for a plugin that was locked after Open.
 //
 // The returned error joins one [*Error] for each plugin that was stopped or
 // could not be upgraded. If the lock file cannot be read, nothing changes.
@@ -177,7 +181,8 @@ func (h *hosted) unused() bool {
 }
 
 // verify returns an error if the executable was replaced without being locked.
-// It would otherwise show only when a host next starts the plugin.
+// Without this check, the problem would show only when an application next
+// starts the plugin.
 func (h *hosted) verify() error {
 	h.catalog.mu.Lock()
 	entry := h.entry

@@ -14,8 +14,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// Definition returns the definition of the "plugin:NAME" specification, for a
-// host to register:
+// Definition returns the definition of the "plugin:NAME" specification, for an
+// application to register:
 //
 //	strategy.Register("plugin", plugin.Definition(plugin.Config{}))
 //

@@ -19,12 +19,12 @@ import (
 // DefaultLock is the default name of the lock file.
 const DefaultLock = "assignors.lock"
 
-// ProtocolVersion is the version of the plugin protocol that hosts use. They
-// run only the plugins that are locked for it.
+// ProtocolVersion is the version of the plugin protocol that applications use.
+// They run only the plugins that are locked for it.
 const ProtocolVersion = 1
 
-// CookieVariable tells a plugin that a host has started it. A lock file cannot
-// pass on a variable whose name begins with it.
+// CookieVariable tells a plugin that an application has started it. A lock file
+// cannot pass on a variable whose name begins with it.
 const CookieVariable = "ASSIGNKIT_PLUGIN"
 
 // LockVersion is the version of lock files that this package writes, and the
@@ -50,14 +50,15 @@ type Locked struct {
 	UserData     bool   `yaml:"user-data,omitempty"`     // the plugin implements UserData
 	OnAssignment bool   `yaml:"on-assignment,omitempty"` // the plugin implements OnAssignment
 
-	// Constraints is true if the plugin states constraints. The file has it as a
-	// directive in a comment, because hosts reject a file with an unknown key,
-	// and those of the last release share it during a rolling deploy.
+	// Constraints is true if the plugin states constraints. The file stores it
+	// as a directive in a comment, not as a key. During a rolling deploy,
+	// applications built with the last release read the same file, and they
+	// would reject an unknown key.
 	Constraints bool `yaml:"-"`
 	// Signals lists the signals that the plugin uses, sorted. See
 	// [strategy.SignalUser].
 	Signals []string `yaml:"signals,omitempty,flow"`
-	// Environment names the host's environment variables that the plugin
+	// Environment names the application's environment variables that the plugin
 	// receives.
 	Environment []string `yaml:"environment,omitempty,flow"`
 	// SHA256 maps each platform to the executable's SHA-256, in hexadecimal. A
@@ -130,8 +131,8 @@ func (l *Lock) Find(name string) (Locked, bool) {
 	return Locked{}, false
 }
 
-// Entry returns the named plugin's entry, or an error if this host may not run
-// the plugin. path is the lock file's path.
+// Entry returns the named plugin's entry, or an error if this application may
+// not run the plugin. path is the lock file's path.
 func (l *Lock) Entry(name, path string) (*Locked, error) {
 	if err := CheckName(name); err != nil {
 		return nil, err

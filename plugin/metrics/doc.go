@@ -1,5 +1,5 @@
-// Package metrics exports Prometheus metrics for assignor plugins: whether they
-// are running, and counts of their starts, responses and failures.
+// Package metrics exports Prometheus metrics for assignor plugins: whether each
+// plugin is running, and how often it has started, responded and failed.
 //
 //	catalog, err := plugin.Open(plugin.Config{})
 //	err = prometheus.Register(metrics.New(catalog))
@@ -9,7 +9,9 @@
 // version label comes from the lock file. All other labels have a fixed set of
 // values.
 //
-// Values are read from the catalog at each scrape. A plugin's series exist only
-// while it is in use, and its counters restart at zero if it is loaded again.
-// Unknown values are omitted instead of being reported as 0.
+// The collector reads its values from the catalog at each scrape. A plugin's
+// series exist only while the plugin is in use, and its counters restart at
+// zero if it is loaded again. A value that is unknown, such as the time of the
+// last failure of a plugin that has never failed, is omitted instead of being
+// reported as 0.
 package metrics

@@ -1,7 +1,8 @@
-// Package pluginproto is the gRPC protocol between hosts and assignor plugins.
-// It is generated from assignkit/plugin/v1/assignor.proto, which documents the
-// protocol. Use it to implement your own host or plugin runtime. Most Go
-// programs need only package plugin, which implements both sides.
+// Package pluginproto is the gRPC protocol between applications and assignor
+// plugins. It is generated from assignkit/plugin/v1/assignor.proto, which
+// documents the protocol. Use it to implement your own application or plugin
+// runtime. Most Go programs need only package plugin, which implements both
+// sides.
 //
 // The file v1.binpb holds the released protocol, with which later versions must
 // stay compatible. The script named check verifies the definition against that
@@ -22,12 +23,13 @@
 //  4. Print 1|1|unix|PATH|grpc|CERTIFICATE as one line on standard output, and
 //     flush it. CERTIFICATE is the DER certificate in unpadded base64. The
 //     second number is the protocol version; $PLUGIN_PROTOCOL_VERSIONS lists
-//     those that the host supports. The host logs all other output.
+//     those that the application supports. The application logs all other
+//     output.
 //  5. Respond to Describe within the start timeout (5 s by default), and handle
 //     concurrent calls within their deadlines.
 //  6. Exit when standard input closes.
-//  7. Log to standard error. The host parses JSON lines with @level and
-//     @message as structured records.
+//  7. Log to standard error. The application parses JSON lines with @level
+//     and @message as structured records.
 //
 // It must also ignore SIGTERM, and return INVALID_ARGUMENT for a malformed
 // request. The version that Describe returns is 1 to 64 printable ASCII

@@ -1,7 +1,7 @@
 // Package python embeds the files that a Python assignor plugin needs: the
 // assignkit_plugin package, which serves an assignor, and its pip requirements.
-// "assignctl plugin init --language python" copies both into a project. A host
-// runs a Python plugin like any other; see package plugin.
+// "assignctl plugin init --language python" copies both into a project. An
+// application runs a Python plugin like any other; see package plugin.
 package python
 
 import "embed"

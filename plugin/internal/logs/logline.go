@@ -24,8 +24,9 @@ var (
 	slogKeys = map[string]string{timeKey: slog.TimeKey, messageKey: slog.MessageKey, levelKey: slog.LevelKey}
 )
 
-// NewHandler returns a handler that writes JSON lines for the host to parse.
-// The format is go-hclog's, which plugins in other languages may also use.
+// NewHandler returns a handler that writes JSON lines for the application to
+// parse. The format is go-hclog's, which plugins in other languages may also
+// use.
 func NewHandler(w io.Writer) slog.Handler {
 	renameKey := func(groups []string, attr slog.Attr) slog.Attr {
 		if len(groups) == 0 { // built-in keys precede any attributes with the same name

@@ -1,6 +1,7 @@
-// Package logs carries a plugin's log records and other output into its host's
-// log. The plugin writes through [NewHandler], and the host reads through an
-// [Output], which limits the size and rate of what it passes on.
+// Package logs carries a plugin's log records and other output into its
+// application's log. The plugin writes through [NewHandler], and the
+// application reads through an [Output], which limits the size and rate of what
+// it passes on.
 package logs
 
 import (

@@ -1,6 +1,6 @@
-// Package private manages the folder that holds a host's verified copies of
-// executables and its plugins' sockets. It also removes the folders that killed
-// hosts have left behind.
+// Package private manages the folder that holds an application's verified
+// copies of executables and its plugins' sockets. It also removes the folders
+// that killed applications have left behind.
 package private
 
 import (
@@ -40,7 +40,7 @@ type Folder struct {
 
 	mu      sync.Mutex
 	path    string    // "" until the folder is created
-	held    io.Closer // the folder's lock, which keeps other hosts from removing it
+	held    io.Closer // the folder's lock, which keeps other applications from removing it
 	removed bool
 	short   *Folder // a second folder for sockets, if path is too long for them
 }
@@ -163,7 +163,7 @@ func unusable(err error) error {
 }
 
 // Make creates the folder if it does not exist. Before that, it removes folders
-// that dead hosts have left behind.
+// that dead applications have left behind.
 func (f *Folder) Make() (string, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -214,7 +214,8 @@ func (f *Folder) Remove() error {
 		return err
 	}
 
-	// Unlock last, so that no other host removes the folder at the same time.
+	// Unlock last, so that no other application removes the folder at the same
+	// time.
 	removeErr := removeMarked(f.path)
 	unlockErr := f.held.Close()
 	f.path = ""
@@ -222,7 +223,7 @@ func (f *Folder) Remove() error {
 }
 
 // removeMarked removes a private folder. It deletes the marker file last, so
-// that the next host can finish an interrupted removal.
+// that the next application can finish an interrupted removal.
 func removeMarked(path string) error {
 	root, err := os.OpenRoot(path)
 	if errors.Is(err, fs.ErrNotExist) {

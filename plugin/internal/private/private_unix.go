@@ -15,7 +15,7 @@ import (
 
 // hold locks a new private folder until the result is closed, and then writes
 // the marker file. A folder that cannot be locked gets no marker, so other
-// hosts never remove it. systemd-tmpfiles also respects the lock.
+// applications never remove it. systemd-tmpfiles also respects the lock.
 func hold(path string) (io.Closer, error) {
 	folder, locked, err := lockFolder(path)
 	if err != nil || !locked {
@@ -39,8 +39,9 @@ func lockFolder(path string) (folder *os.File, locked bool, err error) {
 	return folder, locked, nil
 }
 
-// sweep removes the private folders that this user's killed hosts left behind.
-// It skips a folder that is still being created, which has no marker file yet.
+// sweep removes the private folders that this user's killed applications left
+// behind. It skips a folder that is still being created, which has no marker
+// file yet.
 func sweep(base string) {
 	entries, err := os.ReadDir(base)
 	if err != nil {
@@ -60,8 +61,8 @@ func sweep(base string) {
 			continue
 		}
 
-		// A live host holds its folder's lock, which the kernel releases when
-		// the host dies.
+		// A live application holds its folder's lock, which the kernel releases
+		// when the application dies.
 		handle, locked, err := lockFolder(folder)
 		if err != nil {
 			continue

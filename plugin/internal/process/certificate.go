@@ -12,10 +12,10 @@ import (
 	"time"
 )
 
-// NewCertificate creates the host's mutual TLS configuration for one plugin
-// process, and also returns the certificate as PEM. go-plugin's own certificate
-// is not portable: C++ and Python servers reject its P-521 curve, and Rust
-// servers reject a CA certificate from a client.
+// NewCertificate creates the application's mutual TLS configuration for one
+// plugin process, and also returns the certificate as PEM. go-plugin's own
+// certificate is not portable: C++ and Python servers reject its P-521 curve,
+// and Rust servers reject a CA certificate from a client.
 func NewCertificate(now time.Time) (*tls.Config, string, error) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {

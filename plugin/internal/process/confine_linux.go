@@ -12,8 +12,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// confine gives the plugin process its own process group. When the host dies,
-// the kernel kills the plugin, even if the plugin is suspended.
+// confine gives the plugin process its own process group. When the application
+// dies, the kernel kills the plugin, even if the plugin is suspended.
 func confine(cmd *exec.Cmd) {
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
 }

@@ -8,7 +8,7 @@ import (
 )
 
 // confine gives the process its own process group. The process detects the
-// host's exit when its standard input closes.
+// application's exit when its standard input closes.
 func confine(cmd *exec.Cmd) { cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} }
 
 // killGroup kills a process and its process group.

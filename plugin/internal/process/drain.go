@@ -23,7 +23,8 @@ func drain(pipe *os.File) {
 }
 
 // A pipeReader reads a plugin's output. After the pipe's deadline it still
-// returns buffered output, so that a slow host does not lose the last lines.
+// returns buffered output, so that a slow application does not lose the last
+// lines.
 type pipeReader struct {
 	file *os.File
 	late int // bytes read after the deadline

@@ -69,7 +69,7 @@ func (p *Process) ID() string { return p.runner.ID() }
 func (p *Process) Exited() <-chan struct{} { return p.runner.exited }
 
 // ExitStatus describes the exit. It returns "" if the process is still running
-// or the host killed it.
+// or the application killed it.
 func (p *Process) ExitStatus() string { return p.runner.exitStatus() }
 
 // Stop asks the plugin to exit, and kills it after [ExitGrace].
@@ -203,7 +203,7 @@ func (p *Process) connect(ctx context.Context) error {
 	}
 
 	// Removing the socket prevents further connections, and leaves nothing
-	// behind if the host is killed.
+	// behind if the application is killed.
 	return os.RemoveAll(p.runner.socketDir())
 }
 
@@ -279,8 +279,8 @@ func (p *Process) CleanUp() {
 }
 
 // softLimit sets GOMEMLIMIT below the hard limit, leaving room for memory that
-// the Go runtime does not count. A GOMEMLIMIT passed from the host overrides
-// it.
+// the Go runtime does not count. A GOMEMLIMIT passed from the application
+// overrides it.
 func softLimit(memory int64) []string {
 	if memory <= 0 {
 		return nil

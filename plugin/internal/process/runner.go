@@ -32,9 +32,9 @@ const reapTime = 10 * time.Second
 var ExitTime = 250 * time.Millisecond
 
 // runner runs one plugin process for go-plugin. Unlike the default runner, it
-// hides the host's environment and standard input, limits memory, and tolerates
-// output before the handshake. It also kills the plugin's children, and does
-// not wait for pipes that they hold open.
+// hides the application's environment and standard input, limits memory, and
+// tolerates output before the handshake. It also kills the plugin's children,
+// and does not wait for pipes that they hold open.
 type runner struct {
 	cmd    *exec.Cmd
 	id     string // marks the process and its children, in their environment
@@ -54,7 +54,7 @@ type runner struct {
 	mu      sync.Mutex
 	pid     int       // 0 before the start
 	stdin   io.Closer // closing it asks the plugin to exit
-	killed  bool      // the host has killed the process
+	killed  bool      // the application has killed the process
 	gone    bool      // exited, so its PID may be reused
 	printed *int      // the protocol version; nil until the plugin prints its handshake
 }
@@ -74,7 +74,7 @@ func newRunner(path, id string, memory int64, out *logs.Output) *runner {
 
 // Start starts the process from a locked thread, because Linux kills the
 // process when that thread exits. The thread is unlocked afterwards rather than
-// ended, as other children of the host may depend on it too.
+// ended, as other children of the application may depend on it too.
 func (r *runner) Start(context.Context) error {
 	started := make(chan error, 1)
 	go func() {
@@ -279,7 +279,7 @@ func (r *runner) awaitExit(ctx context.Context, limit time.Duration) {
 }
 
 // exitStatus describes the process's exit. It returns "" if the process is
-// still running or the host killed it.
+// still running or the application killed it.
 func (r *runner) exitStatus() string {
 	if !wait.Closed(r.exited) {
 		return ""
@@ -300,8 +300,8 @@ func (r *runner) exitStatus() string {
 // outOfMemory matches how Go, C and Python report a failed allocation.
 var outOfMemory = lazy.Regexp(`(?i)out of memory|cannot allocate memory|\bMemoryError\b`)
 
-// memoryHint names the host's limit if the plugin's text says that it got no
-// memory. Otherwise it returns "".
+// memoryHint names the application's limit if the plugin's text says that it
+// got no memory. Otherwise it returns "".
 func (r *runner) memoryHint(text string) string {
 	if r.memory <= 0 || runtime.GOOS != "linux" || !outOfMemory().MatchString(text) {
 		return ""
@@ -389,7 +389,7 @@ func newPipes() (p pipes, err error) {
 // closeChildEnds closes the child's ends of the pipes.
 func (p *pipes) closeChildEnds() { closeAll(p.stdin, p.stdoutIn, p.stderrIn) }
 
-// closeHostEnds closes the host's ends.
+// closeHostEnds closes the application's ends.
 func (p *pipes) closeHostEnds() { closeAll(p.stdinIn, p.stdout, p.stderr) }
 
 func closeAll(files ...*os.File) {

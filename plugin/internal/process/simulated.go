@@ -16,7 +16,7 @@ import (
 )
 
 // A Simulated is a process without the operating system and gRPC, for tests on
-// virtual time. The host's timers all run.
+// virtual time. The application's timers all run.
 type Simulated struct {
 	*Process
 	launch  *Launch

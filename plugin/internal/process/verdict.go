@@ -40,23 +40,24 @@ func (p *Process) ClassifyFailure(ctx context.Context, err error) (Verdict, erro
 	case (code == codes.DeadlineExceeded || code == codes.Canceled) && bounded && !time.Now().Before(deadline):
 		return Useless, fmt.Errorf("%w: %w", pluginerr.ErrUnresponsive, context.DeadlineExceeded)
 
-	// Canceled means that the host closed a dead process's connection.
+	// Canceled means that the application closed a dead process's connection.
 	case code == codes.Unavailable, code == codes.Canceled && fromGRPCClient(cleaned.Error()):
 		if exit := p.runner.awaitExitStatus(ctx); exit != "" {
 			return Useless, fmt.Errorf("%w: %s", pluginerr.ErrCrashed, exit)
 		}
 		return Useless, fmt.Errorf("%w: the connection broke: %w", pluginerr.ErrCrashed, cleaned)
 
-	// The call timed out in the plugin before it did in the host. The plugin's
-	// assignor may still be running. The last error is only for errors.Is.
+	// The call timed out in the plugin before it did in the application. The
+	// plugin's assignor may still be running. The last error is only for
+	// errors.Is.
 	case code == codes.DeadlineExceeded, code == codes.Canceled:
 		return Useless, fmt.Errorf("%w: %w%.0w", pluginerr.ErrUnresponsive, cleaned, context.DeadlineExceeded)
 
 	case code == codes.ResourceExhausted:
 		return Useless, fmt.Errorf("%w: %w", pluginerr.ErrTooLarge, cleaned)
 	case code == codes.Internal && fromGRPCClient(cleaned.Error()):
-		// The host could not read the response. The same code from the plugin,
-		// as for a recovered panic, is an ordinary error response.
+		// The application could not read the response. The same code from the
+		// plugin, as for a recovered panic, is an ordinary error response.
 		return Useless, fmt.Errorf("%w: %w", pluginerr.ErrAnswer, cleaned)
 	case errors.Is(err, pluginerr.ErrAnswer):
 		return Useless, err
@@ -66,7 +67,7 @@ func (p *Process) ClassifyFailure(ctx context.Context, err error) (Verdict, erro
 	return Answered, fmt.Errorf("%w%s", cleaned, p.runner.memoryHint(cleaned.Error()))
 }
 
-// fromGRPCClient reports whether the host's gRPC client, not the plugin,
+// fromGRPCClient reports whether the application's gRPC client, not the plugin,
 // created an error.
 func fromGRPCClient(text string) bool {
 	return strings.HasPrefix(text, "grpc: ") || strings.HasPrefix(text, "cardinality violation") ||

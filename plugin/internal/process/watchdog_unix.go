@@ -8,8 +8,8 @@ import (
 )
 
 // watchdogScript waits until its standard input closes, which happens when the
-// host dies. On systems with /proc, it then kills the processes that have $1 in
-// their environment. Finally, it kills its own process group.
+// application dies. On systems with /proc, it then kills the processes that
+// have $1 in their environment. Finally, it kills its own process group.
 const watchdogScript = `trap '' HUP INT QUIT TERM USR1 USR2
 read -r _
 for _ in 1 2 3 4 5 6 7 8 9 10; do
@@ -19,10 +19,10 @@ for _ in 1 2 3 4 5 6 7 8 9 10; do
 done
 kill -9 0`
 
-// startWatchdog starts a shell in a plugin's process group. If the host dies,
-// the shell kills the plugin's children. The plugin cannot do that itself,
-// because it is killed with the host. The caller must call the returned
-// function after the plugin has exited.
+// startWatchdog starts a shell in a plugin's process group. If the application
+// dies, the shell kills the plugin's children. The plugin cannot do that
+// itself, because it is killed with the application. The caller must call the
+// returned function after the plugin has exited.
 func startWatchdog(pid int, id string) (stop func(), err error) {
 	cmd := exec.Command("/bin/sh", "-c", watchdogScript, "plugin-watchdog", InstanceVariable+"="+id)
 	cmd.Dir = "/"

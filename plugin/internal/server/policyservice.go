@@ -13,7 +13,7 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// policyService answers a host's questions about an assignor's policy.
+// policyService answers an application's questions about an assignor's policy.
 type policyService struct {
 	pluginproto.UnimplementedPolicyServiceServer
 	assignor strategy.Assignor
@@ -82,8 +82,8 @@ func tableOf(request *pluginproto.AssignRequest) (*strategy.Table, error) {
 		return nil, status.Errorf(codes.InvalidArgument, "invalid group: %v", err)
 	}
 
-	// Tabulate sorts the group. If that changed the order, the host would
-	// misread the indexes in the response.
+	// Tabulate sorts the group. If that changed the order, the application
+	// would misread the indexes in the response.
 	sameID := func(a, b strategy.Member) bool { return a.ID == b.ID }
 	sameName := func(a, b strategy.Topic) bool { return a.Name == b.Name }
 	sameMembers := slices.EqualFunc(group.Members, table.Group.Members, sameID)

@@ -1,5 +1,5 @@
 // Package server is the plugin's side of the protocol: it serves an assignor
-// over gRPC until the host stops the plugin or dies.
+// over gRPC until the application stops the plugin or dies.
 package server
 
 import (
@@ -79,8 +79,8 @@ func (p *grpcPlugin) GRPCServer(_ *goplugin.GRPCBroker, s *grpc.Server) error {
 	return nil
 }
 
-// exitWithHost exits when standard input closes, which means that the host has
-// stopped the plugin or died.
+// exitWithHost exits when standard input closes, which means that the
+// application has stopped the plugin or died.
 func exitWithHost(stdin io.Reader, assignor strategy.Assignor) {
 	_, _ = io.Copy(io.Discard, stdin)
 

@@ -24,8 +24,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// service handles a host's calls by forwarding them to an assignor. Calls run
-// concurrently.
+// service handles an application's calls by forwarding them to an assignor.
+// Calls run concurrently.
 type service struct {
 	pluginproto.UnimplementedAssignorServiceServer
 	assignor strategy.Assignor
@@ -118,8 +118,8 @@ func (s *service) Assign(ctx context.Context, r *pluginproto.AssignRequest) (_ *
 	return response, nil
 }
 
-// warnOfSplits does for a [strategy.UnitProvider] what the host does for
-// constraints, because the host does not see it.
+// warnOfSplits does for a [strategy.UnitProvider] what the application does for
+// constraints, because the application does not see it.
 func (s *service) warnOfSplits(ctx context.Context, group *strategy.Group, assignment *strategy.Assignment) {
 	_, provides := strategy.As[strategy.UnitProvider](s.assignor)
 	if !provides || !diagnose.WantsSplitCheck(s.assignor) || assignment.Withholds() {
@@ -127,7 +127,7 @@ func (s *service) warnOfSplits(ctx context.Context, group *strategy.Group, assig
 	}
 	table, err := strategy.Tabulate(group)
 	if err != nil {
-		return // the host rejects such a group
+		return // the application rejects such a group
 	}
 
 	found, _ := diagnose.SplitOf(ctx, s.assignor, table, assignment) // only constraints can fail
@@ -160,8 +160,8 @@ func (s *service) UserData(
 	return &pluginproto.UserDataResponse{UserData: data}, nil
 }
 
-// stackSize limits the logged stack of a panic, so that the host does not
-// truncate the log line.
+// stackSize limits the logged stack of a panic, so that the application does
+// not truncate the log line.
 const stackSize = 4 << 10
 
 // statusOf converts an assignor's error to a gRPC status.

@@ -22,10 +22,6 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A host is what runs the assignor, such as a group member. It keeps a version
-// of the plugin running until it accepts an upgrade; see [Assignor.Keep]. A
-// context can pin a version, which then gets its calls.
-
 // An Assignor is one user's handle on a plugin. It implements plugin.Assignor,
 // whose comments have the rules for callers, and the traits [call.Plugin] and
 // [call.Policy]. It is safe for concurrent use.

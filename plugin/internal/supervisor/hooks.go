@@ -13,15 +13,9 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// The hooks are UserData and OnAssignment, each limited by Timeouts.Notice.
-// They go to the kept version: the one that the hosts (the group members that
-// run the assignor) still use. A host accepts another version after a dry run,
-// a trial Assign on the current group. A rollback is a return to the version
-// before the last upgrade. A context pins the version that gets its calls.
-
 // UserData returns the plugin's user data for a join, or nil if it sends none.
 //
-// After a rollback, the older version supplies the data even while the hosts
+// After a rollback, the older version supplies the data even while the clients
 // still keep the newer one. If it cannot read the newer version's data, it
 // could otherwise never pass its dry run. The newer version can read the older
 // one's data, because it passed its own dry run on it.

@@ -25,7 +25,7 @@ type image struct {
 	cfg         Config
 	path        string             // path of the original executable
 	entry       *pluginfile.Locked // the lock file entry to verify against; nil if there is none
-	environment []string           // the host's environment variables that the plugin receives
+	environment []string           // the application's environment variables that the plugin receives
 
 	mu     sync.Mutex
 	copied string // path of the private copy; "" before the first start
@@ -71,7 +71,7 @@ func (i *image) launch(ctx context.Context) (*process.Launch, error) {
 	}
 
 	// The plugin inherits only the listed variables, and so cannot read the
-	// host's credentials from its environment.
+	// application's credentials from its environment.
 	params := &process.Launch{Path: i.copied, Dir: dir, Memory: i.cfg.Memory, Timeout: i.cfg.StartTimeout}
 	for _, name := range i.environment {
 		if value, ok := os.LookupEnv(name); ok {
@@ -82,9 +82,9 @@ func (i *image) launch(ctx context.Context) (*process.Launch, error) {
 }
 
 // check returns an error if a process's description differs from the lock file,
-// by which hosts have already named and configured the assignor. For a plugin
-// without a lock file entry, it compares with the first process's description.
-// If they match, it keeps the process's description.
+// by which applications have already named and configured the assignor. For a
+// plugin without a lock file entry, it compares with the first process's
+// description. If they match, it keeps the process's description.
 func (i *image) check(r *pluginproto.DescribeResponse) error {
 	described := decodeDescription(r)
 

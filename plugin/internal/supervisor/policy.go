@@ -21,10 +21,6 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A plugin's constraints say which members may own each partition. A fallback,
-// the assignor that takes over when the plugin fails, must obey them. A context
-// pins the version of the plugin that gets its calls.
-
 // maxInputs limits the inputs that a plugin can declare.
 const maxInputs = 1000
 

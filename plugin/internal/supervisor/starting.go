@@ -13,9 +13,6 @@ import (
 	"github.com/assignkit/assignkit/plugin/internal/logs"
 )
 
-// An image is one version of the plugin, and img.current is its process that
-// gets new calls. A context pins the version that its caller wants.
-
 // An attempt is one try at starting the plugin. Several callers may wait for
 // it. They may read err once done is closed.
 type attempt struct {

@@ -1,11 +1,3 @@
-// Package supervisor keeps a plugin running, and calls it. A [Supervisor]
-// starts the plugin's process, restarts it with a backoff, and upgrades it.
-// Each user of the plugin has an [Assignor], which calls it within deadlines.
-//
-// An image is one version of the executable, and an instance is one process of
-// an image. A host is what runs an assignor, such as a group member. It keeps
-// an earlier version running until it accepts an upgrade, so several images may
-// run. A call goes to the version that its context pins, or else to the latest.
 package supervisor
 
 import (
@@ -71,7 +63,7 @@ type Supervisor struct {
 	// instances. It is never held during a call of the plugin or file I/O.
 	mu       sync.Mutex
 	image    *image             // the latest version; nil if the plugin may no longer run
-	replaced []*image           // the earlier versions that hosts keep, oldest first
+	replaced []*image           // the earlier versions that clients keep, oldest first
 	keepers  map[*keeper]bool   // the calls of Keep that are not released
 	gone     error              // why the plugin may no longer run; set if image is nil
 	refused  error              // why the last reload could not upgrade the plugin; nil after an upgrade
@@ -443,7 +435,7 @@ func (s *Supervisor) Close() {
 	}
 	s.mu.Unlock()
 
-	// A process that cannot be reaped must not block the host's shutdown.
+	// A process that cannot be reaped must not block the application's shutdown.
 	select {
 	case <-wait.Done(&s.tasks):
 	case <-time.After(cleanupTimeout):

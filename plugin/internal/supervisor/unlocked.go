@@ -80,7 +80,8 @@ func Describe(ctx context.Context, cfg Config, path string, environment ...strin
 		Constraints:  described.policy.constraints,
 	}
 
-	// Return no entry that a host would refuse when it reads the lock file.
+	// Return no entry that an application would refuse when it reads the lock
+	// file.
 	if err := entry.Check(); err != nil {
 		return pluginfile.Locked{}, assignor.Supervisor.fail("describe", err)
 	}

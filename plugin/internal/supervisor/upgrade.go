@@ -15,10 +15,6 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// An image is one version of the plugin. A host, such as a group member, can
-// keep a replaced version running until it has accepted the new one; see
-// [Assignor.Keep].
-
 // Upgrade switches to the executable at path, which must match entry; see
 // [Supervisor.replace].
 func (s *Supervisor) Upgrade(ctx context.Context, path string, entry *pluginfile.Locked) error {
@@ -26,7 +22,7 @@ func (s *Supervisor) Upgrade(ctx context.Context, path string, entry *pluginfile
 }
 
 // replace starts a new version of the plugin, and switches to it if it passes
-// the self-test. The old process finishes its calls and exits, unless a host
+// the self-test. The old process finishes its calls and exits, unless a client
 // keeps its version.
 func (s *Supervisor) replace(ctx context.Context, next *image, timeout time.Duration) error {
 	// Close must wait for the upgrade, which may start a process and add tasks.
@@ -63,7 +59,7 @@ func (s *Supervisor) replace(ctx context.Context, next *image, timeout time.Dura
 		return err
 	}
 
-	// retireUnkept ends the old version, unless a host keeps it.
+	// retireUnkept ends the old version, unless a client keeps it.
 	if s.image != nil {
 		s.replaced = append(s.replaced, s.image)
 	}

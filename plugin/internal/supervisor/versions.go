@@ -8,14 +8,10 @@ import (
 	"github.com/assignkit/assignkit/internal/call"
 )
 
-// An image is one version of the plugin. A host is what runs an assignor, such
-// as a group member. It keeps its version across an upgrade until the new one
-// passes a dry run: a trial Assign on the current group.
-
 // PolicyVersion implements strategy.Versioned. It returns the latest version,
 // and why the last reload of the lock file, or the last start, was refused.
 //
-// complete is the time until which hosts wait for a policy that may be half
+// complete is the time until which clients wait for a policy that may be half
 // written. It is always zero, as a plugin runs only if its checksum matches.
 func (a *Assignor) PolicyVersion() (version string, complete time.Time, refused error) {
 	supervisor := a.Supervisor
@@ -108,7 +104,7 @@ func (s *Supervisor) pin(ctx context.Context, version string) context.Context {
 	return call.Pin(ctx, s, version)
 }
 
-// pinKept pins the oldest version that the assignor's hosts keep. It is for
+// pinKept pins the oldest version that the assignor's clients keep. It is for
 // hooks, which get no context from their caller.
 func (a *Assignor) pinKept(ctx context.Context) context.Context {
 	s := a.Supervisor
@@ -117,11 +113,11 @@ func (a *Assignor) pinKept(ctx context.Context) context.Context {
 	return s.pin(ctx, a.keptVersion())
 }
 
-// A versionChange is a switch of an assignor's hosts to another version.
+// A versionChange is a switch of an assignor's clients to another version.
 type versionChange struct{ from, to string }
 
 // pinRollback pins the latest version. pending reports whether that is a
-// rollback which the hosts have not accepted yet: they still keep the version
+// rollback which the clients have not accepted yet: they still keep the version
 // to which they have upgraded from it.
 func (a *Assignor) pinRollback(ctx context.Context) (_ context.Context, pending bool) {
 	supervisor := a.Supervisor
@@ -149,7 +145,7 @@ func (a *Assignor) recordUpgrade(from, to string) {
 	}
 }
 
-// keptVersion returns the oldest version that the assignor's hosts keep, or
+// keptVersion returns the oldest version that the assignor's clients keep, or
 // else the latest. The caller holds the supervisor's mu.
 func (a *Assignor) keptVersion() string {
 	supervisor := a.Supervisor
@@ -190,7 +186,7 @@ func (s *Supervisor) inUse(img *image) bool {
 	return img == s.image || slices.Contains(s.replaced, img)
 }
 
-// retireUnkept ends the replaced versions that no host keeps. The rules of
+// retireUnkept ends the replaced versions that no client keeps. The rules of
 // [Supervisor.dropUnused] apply.
 func (s *Supervisor) retireUnkept() {
 	all := s.replaced
@@ -204,7 +200,7 @@ func (s *Supervisor) retireUnkept() {
 	}
 }
 
-// isKept reports whether a replaced version must keep running for a host. The
+// isKept reports whether a replaced version must keep running for a client. The
 // caller holds s.mu.
 func (s *Supervisor) isKept(img *image) bool {
 	// A plugin that has left the lock file may not run in any version. A latest

@@ -2,7 +2,7 @@
 // messages. Decoders check all indexes and counts, so that another process
 // cannot cause a panic or an unbounded allocation.
 //
-// It also has the settings on which a host and a plugin must agree. All
+// It also has the settings on which an application and a plugin must agree. All
 // functions are pure.
 package wire
 

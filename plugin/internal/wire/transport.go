@@ -10,8 +10,8 @@ import (
 	pluginproto "github.com/assignkit/assignkit/plugin/proto"
 )
 
-// Handshake lets a plugin detect that a host started it. The cookie value is
-// not a secret.
+// Handshake lets a plugin detect that an application started it. The cookie
+// value is not a secret.
 var Handshake = goplugin.HandshakeConfig{
 	ProtocolVersion:  pluginfile.ProtocolVersion,
 	MagicCookieKey:   pluginfile.CookieVariable,
@@ -36,7 +36,7 @@ func Compresses(size int) bool { return size > CompressAbove && size <= compress
 const Window = 8 << 20
 
 // DecidedTrailer carries [strategy.PartialError.Decided] beside the status of a
-// failed Assign. A host that does not know it sees only the failure.
+// failed Assign. An application that does not know it sees only the failure.
 const DecidedTrailer = "assignkit-decided-bin"
 
 // A Client calls a plugin's services.
@@ -50,8 +50,8 @@ func NewClient(c grpc.ClientConnInterface) Client {
 	return Client{pluginproto.NewAssignorServiceClient(c), pluginproto.NewPolicyServiceClient(c)}
 }
 
-// Plugin is go-plugin's adapter as a host needs it. A server embeds it, and
-// replaces GRPCServer.
+// Plugin is go-plugin's adapter as an application needs it. A server embeds it,
+// and replaces GRPCServer.
 type Plugin struct {
 	goplugin.NetRPCUnsupportedPlugin
 }

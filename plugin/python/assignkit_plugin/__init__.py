@@ -17,7 +17,7 @@ The assignor is an object with these attributes and methods:
     signals()             Optional. Returns the keys of Topic.signals and Member.signals that assign reads, such
                           as ["lag"]. Include "uptime" to read Member.uptime. Always return the same names;
                           only these signals are collected.
-    constraints(group)    Optional. Returns the Constraints that the host keeps if assign fails.
+    constraints(group)    Optional. Returns the Constraints that the application's fallback obeys if assign fails.
     inputs()              Optional. Returns the optional inputs that assign reads, such as ["member.labels.tier"].
     balances_partitions   Optional. True if assign aims at partition counts in proportion to the members' capacities.
 
@@ -25,11 +25,11 @@ A subclass of Chooser defines choose, which picks the owner of one partition,
 and inherits assign.
 
 assign must be deterministic, independent of the order of members and topics, and keep no state between calls.
-Methods are called concurrently from several threads. An exception fails the call: the host logs the traceback and
-falls back to another assignor.
+Methods are called concurrently from several threads. An exception fails the call: the application logs the
+traceback and falls back to another assignor.
 
-In a process that a host started, importing this package redirects standard output to standard error, because the
-host uses standard output for the handshake.
+In a process that an application started, importing this package redirects standard output to standard error, because
+the application uses standard output for the handshake.
 """
 
 import os
@@ -61,12 +61,12 @@ if os.environ.get(COOKIE[0]) == COOKIE[1]:
 
 
 def serve(assignor, name=None, version=None):
-    """Serves the assignor until the host stops the plugin or exits. Never returns.
+    """Serves the assignor until the application stops the plugin or exits. Never returns.
 
     assignor is an object as described in the package docstring, a class of such objects, or just an assign function.
     name and version override the assignor's attributes; a plain function needs name.
 
-    If the process was not started by a host, serve prints how to use the plugin and exits with status 1.
+    If the process was not started by an application, serve prints how to use the plugin and exits with status 1.
     """
     from .service import Service
 

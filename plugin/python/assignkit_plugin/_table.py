@@ -37,7 +37,7 @@ class Table:
         self.subscribers = group.subscribers()
         self.partitions = [(t, p) for t in group.topics for p in range(t.partitions)]
 
-        # The host checks the assignment against this same encoding.
+        # The application checks the assignment against this same encoding.
         fields = encode(group, stated)
         self.limits: dict[str, int] = dict(zip(self.members, fields.get("limits", [])))
         if "eligible" in fields:

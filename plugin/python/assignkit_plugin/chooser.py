@@ -22,10 +22,11 @@ class Chooser(ABC):
     A subclass sets name and defines choose. It may have any other attribute
     that the package docstring lists.
 
-    If it defines constraints(group), choose is offered only members that are
+    If it defines constraints(group), Choice.members holds only members that are
     eligible and have room within their limits. For partitions that stay
-    together, it is asked about the first, by topic and number. Unlike in Go, no
-    partition moves to make room for another whose eligible members are full.
+    together, choose is asked about the first, by topic and number. Unlike in
+    Go, no partition moves to make room for another whose eligible members are
+    full.
     """
 
     cooperative = True
@@ -39,7 +40,8 @@ class Chooser(ABC):
         changing them, the last ones apply and Answer.stopped says so.
 
         If it raises an exception, it is still asked about the other partitions.
-        The host's fallback then assigns only those that it has failed for.
+        The application's fallback then assigns only the partitions for which
+        choose has failed.
 
         It must depend only on c, and must not modify the members or the group.
         """
@@ -70,7 +72,7 @@ def _answer(table: Table, owners: Owners) -> Answer:
     answer = UnitAnswer({m.id: {} for m in table.group.members}, units=table.moves_with)
     declined = _declined(table, owners)
     busy = set(owners)
-    # The host rejects the reason "limit" while a subscriber is idle.
+    # The application rejects the reason "limit" while a subscriber is idle.
     may_be_full = {
         topic: bool(table.limits) and all(m.draining or m.id in busy for m in subscribers)
         for topic, subscribers in table.subscribers.items()

@@ -114,7 +114,7 @@ def _runs(counts, values: list) -> list[list]:
 
 
 def response(g: Group, answer: Answer | dict[str, Partitions], cooperative: bool = False) -> pb.AssignResponse:
-    """Encodes an assignment. Raises ValueError if it cannot be encoded; the host validates everything else.
+    """Encodes an assignment. Raises ValueError if it cannot be encoded; the application checks the rest.
 
     If cooperative is true, partitions that another member still owns are withheld for a round.
     """

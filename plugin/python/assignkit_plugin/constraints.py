@@ -15,7 +15,8 @@ _NO_LIMIT = 2**31 - 1
 class Constraints:
     """Conditions on every assignment of one group. None sets no condition.
 
-    The host's fallback keeps them if assign fails. assign must keep them too.
+    assign must obey them. If assign fails, the application's fallback obeys
+    them too.
     """
 
     # Whether a subscriber may own a partition.

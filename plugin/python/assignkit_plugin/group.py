@@ -106,7 +106,8 @@ class Answer:
     unassigned: dict[str, dict[int, str]] = field(default_factory=dict)  # topic -> partition -> one of REASONS
     user_data: dict[str, bytes] = field(default_factory=dict)  # by member id; sent with the member's assignment
     stopped: str = ""  # the objective being optimized when the work budget ran out, or ""
-    # The policy means to leave these unread, so hosts do not warn of them. Only those in unassigned count.
+    # The policy means to leave these unread, so the application does not warn of them. They must also be in
+    # unassigned.
     intended: Partitions = field(default_factory=dict)
 
 

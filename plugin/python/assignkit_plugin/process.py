@@ -51,7 +51,7 @@ def run(service, stdout: int) -> None:
 
 
 def _outlast_signals() -> None:
-    """Ignores SIGINT and SIGTERM, which the host gets too and handles. Children do not inherit that."""
+    """Ignores SIGINT and SIGTERM, which the application gets too and handles. Children do not inherit that."""
     numbers = (signal.SIGINT, signal.SIGTERM)
     forking = threading.local()
 
@@ -77,7 +77,7 @@ def _outlast_signals() -> None:
 
 
 def _end_with_host() -> None:
-    """Exits when standard input closes, which happens when the host stops the plugin or dies."""
+    """Exits when standard input closes, which happens when the application stops the plugin or dies."""
     while os.read(0, 4096):
         pass
     os._exit(0)
@@ -107,7 +107,7 @@ def _certificate() -> tuple[bytes, x509.Certificate]:
 
 
 class JSONLines(logging.Formatter):
-    """Formats log records as go-hclog JSON lines, kept under the 8 KiB at which the host truncates a line."""
+    """Formats log records as go-hclog JSON lines, kept under the 8 KiB at which the application cuts a line."""
 
     PLAIN = frozenset(vars(logging.makeLogRecord({})))
     LEVELS = ((logging.ERROR, "error"), (logging.WARNING, "warn"), (logging.INFO, "info"), (logging.NOTSET, "debug"))

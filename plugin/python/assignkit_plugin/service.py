@@ -51,7 +51,7 @@ class Service:
     def add_to(self, server: grpc.Server) -> None:
         """Registers the service.
 
-        go-plugin's own services are not needed: the host stops a plugin by closing its standard input.
+        go-plugin's own services are not needed: the application stops a plugin by closing its standard input.
         """
         handlers = {
             "Describe": _handler(self.describe, pb.DescribeRequest),
@@ -160,7 +160,7 @@ def _answer(method, request) -> bytes:
         raise
     except columns.Malformed as error:
         raise Failed(grpc.StatusCode.INVALID_ARGUMENT, f"invalid request: {error}") from error
-    except BaseException as error:  # includes SystemExit: only the host stops the process
+    except BaseException as error:  # includes SystemExit: only the application stops the process
         raise _failed(error) from error
 
 
