@@ -188,7 +188,7 @@ func TestFailedUpgradeKeepsTheOldVersion(t *testing.T) {
 			name:  "changes its protocol in use",
 			entry: func(e *plugin.Locked) { e.Rebalance = "cooperative" },
 			want:  plugin.ErrChanged,
-			words: "now cooperative sticky but was eager sticky",
+			words: `was "sticky" (eager) and is now "sticky" (cooperative)`,
 		},
 		{
 			name:  "speaks another version of the protocol",
