@@ -229,7 +229,7 @@ func explainChoice(explanation *Explanation, name string) {
 	}
 
 	explanation.Notes = append(explanation.Notes,
-		"the function's own conditions cannot be seen, so every member that was offered to it counts as eligible")
+		"the function's own conditions cannot be seen, so every member that it could choose counts as eligible")
 	if len(explanation.Together) > 0 {
 		explanation.Notes = append(explanation.Notes,
 			"the function was asked only about the first of the partitions that stay together")

@@ -162,7 +162,7 @@ func (c *choices) choice(unit *chosenUnit, owner int32) Choice {
 	return choice
 }
 
-// whyNot says why a member was not offered.
+// whyNot says why a member is not in [Choice.Members].
 func (c *choices) whyNot(id string, unit *chosenUnit) string {
 	member, found := c.indexes[id]
 	topic, _ := c.table.Locate(int(unit.Partitions[0]))
@@ -178,7 +178,7 @@ func (c *choices) whyNot(id string, unit *chosenUnit) string {
 	case !c.stays(member):
 		return "is draining"
 	}
-	return "was not offered"
+	return "is not among the members to choose from"
 }
 
 // call runs the function. The error for a panic wraps a [*PanicError], and

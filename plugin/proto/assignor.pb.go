@@ -1,23 +1,25 @@
-// The protocol between a host and an assignor plugin. The host runs a consumer
-// or previews an assignment; the plugin computes the assignment.
+// The protocol between an application and an assignor plugin. The application
+// runs a consumer or previews an assignment; the plugin computes the
+// assignment.
 //
-// The host starts the plugin as a process and finds its socket through the
-// hashicorp/go-plugin handshake; see docs/reference/formats.md. All calls
+// The application starts the plugin as a process and finds its socket through
+// the hashicorp/go-plugin handshake; see docs/reference/formats.md. All calls
 // are unary and may run concurrently.
 //
 // The maximum message size is 64 MiB, uncompressed, in either direction. This
 // is above gRPC's default, so a plugin must raise its server's limit. Requests
 // larger than 4 MiB may be compressed with gzip. Responses may also use gzip.
 //
-// To report an error, return a gRPC status; the host shows its message to
-// operators. The codes UNAVAILABLE, RESOURCE_EXHAUSTED, DEADLINE_EXCEEDED and
-// CANCELLED mean that the plugin itself is broken or busy, and make the host
-// restart it. The host kills a plugin that misses a call's deadline.
+// To report an error, return a gRPC status; the application shows its message
+// to operators. The codes UNAVAILABLE, RESOURCE_EXHAUSTED, DEADLINE_EXCEEDED
+// and CANCELLED mean that the plugin itself is broken or busy, and make the
+// application restart it. The application kills a plugin that misses a call's
+// deadline.
 //
-// Names are UTF-8, but Kafka allows member ids that are not. The host sends
-// such a name as a quoted Go string literal, with escapes. It also quotes any
-// name that begins with a quotation mark. Distinct names stay distinct, so a
-// plugin does not need to unquote them.
+// Names are UTF-8, but Kafka allows member ids that are not. The application
+// sends such a name as a quoted Go string literal, with escapes. It also quotes
+// any name that begins with a quotation mark. Distinct names stay distinct, so
+// a plugin does not need to unquote them.
 //
 // Later versions may add fields and enum values; readers ignore those they do
 // not know. An incompatible change requires a new package and a new handshake
@@ -210,27 +212,28 @@ type DescribeResponse struct {
 	Version string `protobuf:"bytes,2,opt,name=version,proto3" json:"version,omitempty"`
 	// The rebalance protocol that the assignor uses. It must never change.
 	RebalanceProtocol RebalanceProtocol `protobuf:"varint,3,opt,name=rebalance_protocol,json=rebalanceProtocol,proto3,enum=assignkit.plugin.v1.RebalanceProtocol" json:"rebalance_protocol,omitempty"`
-	// Whether the host should call OnAssignment.
+	// Whether the application should call OnAssignment.
 	OnAssignment bool `protobuf:"varint,4,opt,name=on_assignment,json=onAssignment,proto3" json:"on_assignment,omitempty"`
-	// Whether the host should call UserData.
+	// Whether the application should call UserData.
 	UserData bool `protobuf:"varint,5,opt,name=user_data,json=userData,proto3" json:"user_data,omitempty"`
 	// The signals (runtime measurements) that the assignor reads; see
 	// TopicDetail.signals and Member.signals. Only these are collected for it.
 	// List at most 64 names, each of 1 to 249 letters, digits, ".", "_" and "-".
 	//
-	// The host provides these signals; the application provides all others:
+	// These signals are built in; the application must measure all others:
 	//   - "lag": the number of uncommitted records in a partition.
 	//   - "rate": the records written to a partition per second.
 	//   - "active": 0 if a partition has nothing to read and no records are
 	//     expected soon.
 	//   - "uptime": how long a member has been running.
 	Signals []string `protobuf:"bytes,6,rep,name=signals,proto3" json:"signals,omitempty"`
-	// Whether the host should call PolicyService.Constraints.
+	// Whether the application should call PolicyService.Constraints.
 	Constraints bool `protobuf:"varint,7,opt,name=constraints,proto3" json:"constraints,omitempty"`
-	// Whether the host may call PolicyService.Balance.
+	// Whether the application may call PolicyService.Balance.
 	Balance bool `protobuf:"varint,8,opt,name=balance,proto3" json:"balance,omitempty"`
 	// The optional inputs that the assignor reads, such as "member.rack" or
-	// "member.labels.tier". The host warns if a group lacks one of the first 1000.
+	// "member.labels.tier". The application warns if a group lacks one of the
+	// first 1000.
 	Inputs        []string `protobuf:"bytes,9,rep,name=inputs,proto3" json:"inputs,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -918,7 +921,7 @@ type AssignResponse struct {
 	// The partitions of subscribed topics that no member gets.
 	Unassigned *Unassigned `protobuf:"bytes,2,opt,name=unassigned,proto3" json:"unassigned,omitempty"`
 	// The objective that the assignor was optimizing when its work budget ran
-	// out. Empty if it finished. The host shows at most 200 bytes.
+	// out. Empty if it finished. The application shows at most 200 bytes.
 	Stopped string `protobuf:"bytes,3,opt,name=stopped,proto3" json:"stopped,omitempty"`
 	// User data to send to members with their assignments, keyed by member index.
 	UserData      map[int32][]byte `protobuf:"bytes,4,rep,name=user_data,json=userData,proto3" json:"user_data,omitempty" protobuf_key:"varint,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
@@ -1003,10 +1006,10 @@ type Unassigned struct {
 	// Whether the plugin may have declined a partition for which its constraints
 	// admit a member, as a function that chooses each owner can. If it is false,
 	// "assignctl plugin test" fails such a partition. If it is unset, the command
-	// only points it out. Hosts ignore it otherwise.
+	// only points it out. Applications ignore it otherwise.
 	Declined *bool `protobuf:"varint,5,opt,name=declined,proto3,oneof" json:"declined,omitempty"`
-	// Whether the policy means to leave each partition unread. The host then does
-	// not warn of it. Empty if all entries would be false.
+	// Whether the policy means to leave each partition unread. The application
+	// then does not warn of it. Empty if all entries would be false.
 	Intended      []bool `protobuf:"varint,6,rep,packed,name=intended,proto3" json:"intended,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

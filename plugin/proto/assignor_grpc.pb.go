@@ -1,23 +1,25 @@
-// The protocol between a host and an assignor plugin. The host runs a consumer
-// or previews an assignment; the plugin computes the assignment.
+// The protocol between an application and an assignor plugin. The application
+// runs a consumer or previews an assignment; the plugin computes the
+// assignment.
 //
-// The host starts the plugin as a process and finds its socket through the
-// hashicorp/go-plugin handshake; see docs/reference/formats.md. All calls
+// The application starts the plugin as a process and finds its socket through
+// the hashicorp/go-plugin handshake; see docs/reference/formats.md. All calls
 // are unary and may run concurrently.
 //
 // The maximum message size is 64 MiB, uncompressed, in either direction. This
 // is above gRPC's default, so a plugin must raise its server's limit. Requests
 // larger than 4 MiB may be compressed with gzip. Responses may also use gzip.
 //
-// To report an error, return a gRPC status; the host shows its message to
-// operators. The codes UNAVAILABLE, RESOURCE_EXHAUSTED, DEADLINE_EXCEEDED and
-// CANCELLED mean that the plugin itself is broken or busy, and make the host
-// restart it. The host kills a plugin that misses a call's deadline.
+// To report an error, return a gRPC status; the application shows its message
+// to operators. The codes UNAVAILABLE, RESOURCE_EXHAUSTED, DEADLINE_EXCEEDED
+// and CANCELLED mean that the plugin itself is broken or busy, and make the
+// application restart it. The application kills a plugin that misses a call's
+// deadline.
 //
-// Names are UTF-8, but Kafka allows member ids that are not. The host sends
-// such a name as a quoted Go string literal, with escapes. It also quotes any
-// name that begins with a quotation mark. Distinct names stay distinct, so a
-// plugin does not need to unquote them.
+// Names are UTF-8, but Kafka allows member ids that are not. The application
+// sends such a name as a quoted Go string literal, with escapes. It also quotes
+// any name that begins with a quotation mark. Distinct names stay distinct, so
+// a plugin does not need to unquote them.
 //
 // Later versions may add fields and enum values; readers ignore those they do
 // not know. An incompatible change requires a new package and a new handshake
@@ -64,8 +66,8 @@ type AssignorServiceClient interface {
 	// request: keep no state between calls, use no randomness, and do not depend
 	// on map iteration order.
 	//
-	// The host validates the response and falls back to another assignor if it is
-	// invalid. A valid response follows these rules:
+	// The application validates the response and falls back to another assignor
+	// if it is invalid. A valid response follows these rules:
 	//   - Members get only partitions of topics that they subscribe to.
 	//   - Every partition of a subscribed topic either has an owner or is listed
 	//     as unassigned with a reason that applies.
@@ -76,7 +78,7 @@ type AssignorServiceClient interface {
 	// A call that has failed for only some partitions may send the trailer
 	// "assignkit-decided-bin" with its error. The value is an AssignResponse with
 	// the final owners of the other partitions, and those that must stay unread.
-	// The host's fallback keeps them.
+	// The application's fallback keeps them.
 	Assign(ctx context.Context, in *AssignRequest, opts ...grpc.CallOption) (*AssignResponse, error)
 	// Reports a member's assignment after every rebalance, in the order in which
 	// the member received its assignments. Each member's process calls it, but
@@ -150,8 +152,8 @@ type AssignorServiceServer interface {
 	// request: keep no state between calls, use no randomness, and do not depend
 	// on map iteration order.
 	//
-	// The host validates the response and falls back to another assignor if it is
-	// invalid. A valid response follows these rules:
+	// The application validates the response and falls back to another assignor
+	// if it is invalid. A valid response follows these rules:
 	//   - Members get only partitions of topics that they subscribe to.
 	//   - Every partition of a subscribed topic either has an owner or is listed
 	//     as unassigned with a reason that applies.
@@ -162,7 +164,7 @@ type AssignorServiceServer interface {
 	// A call that has failed for only some partitions may send the trailer
 	// "assignkit-decided-bin" with its error. The value is an AssignResponse with
 	// the final owners of the other partitions, and those that must stay unread.
-	// The host's fallback keeps them.
+	// The application's fallback keeps them.
 	Assign(context.Context, *AssignRequest) (*AssignResponse, error)
 	// Reports a member's assignment after every rebalance, in the order in which
 	// the member received its assignments. Each member's process calls it, but
@@ -328,9 +330,9 @@ const (
 // Assign, each response must depend only on the request.
 type PolicyServiceClient interface {
 	// Returns the conditions that every assignment of a group must meet. If
-	// DescribeResponse.constraints is set, the host calls it before each Assign,
-	// and its fallback keeps the conditions if Assign fails. If this call fails,
-	// no partition gets a new owner.
+	// DescribeResponse.constraints is set, the application calls it before each
+	// Assign, and its fallback keeps the conditions if Assign fails. If this call
+	// fails, no partition gets a new owner.
 	Constraints(ctx context.Context, in *ConstraintsRequest, opts ...grpc.CallOption) (*ConstraintsResponse, error)
 	// Returns what the assignor spreads evenly, so that previews can judge it. It
 	// is called only if DescribeResponse.balance is set.
@@ -373,9 +375,9 @@ func (c *policyServiceClient) Balance(ctx context.Context, in *BalanceRequest, o
 // Assign, each response must depend only on the request.
 type PolicyServiceServer interface {
 	// Returns the conditions that every assignment of a group must meet. If
-	// DescribeResponse.constraints is set, the host calls it before each Assign,
-	// and its fallback keeps the conditions if Assign fails. If this call fails,
-	// no partition gets a new owner.
+	// DescribeResponse.constraints is set, the application calls it before each
+	// Assign, and its fallback keeps the conditions if Assign fails. If this call
+	// fails, no partition gets a new owner.
 	Constraints(context.Context, *ConstraintsRequest) (*ConstraintsResponse, error)
 	// Returns what the assignor spreads evenly, so that previews can judge it. It
 	// is called only if DescribeResponse.balance is set.

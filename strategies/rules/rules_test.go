@@ -559,7 +559,7 @@ func TestEachWarningIsLoggedOnce(t *testing.T) {
 		`level=WARN msg="all capacities are 0; treating all members as equal" rules=odd group=g`,
 		`level=WARN msg="topic lacks a signal that the weight rule needs; all partitions of all topics count as 1" ` +
 			`rules=odd signal=lag topic=t`,
-		`level=WARN msg="no member may own all partitions that the together rule joins; ` +
+		`level=WARN msg="no member may own all partitions of a together group; ` +
 			`assigning them separately" ` +
 			`rules=odd units=1 group=g`,
 	}, "\n") + "\n"

@@ -72,7 +72,7 @@ func (c *checker) checkInputs() {
 	for _, input := range inputs {
 		isKnown := slices.Contains(knownInputs, input) || strings.HasPrefix(input, strategy.InputOptional)
 		if !isKnown && !strings.HasPrefix(input, strategy.InputLabels+".") {
-			c.notef("the assignor declares the unknown input %q, so no host warns if it is missing; %s",
+			c.notef("the assignor declares the unknown input %q, so no client warns if it is missing; %s",
 				input, fixInputName)
 		}
 	}

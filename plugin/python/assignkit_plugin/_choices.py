@@ -129,7 +129,7 @@ class Choices:
             topic, _ = self._table.partitions[unit.partitions[0]]
             return "is not eligible" if topic.name in member.topics else "does not subscribe to that topic"
         if member.draining != draining:
-            return "is draining" if member.draining else "was not offered"
+            return "is draining" if member.draining else "is not among the members to choose from"
         return ""
 
 

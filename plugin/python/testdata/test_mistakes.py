@@ -39,7 +39,7 @@ class MistakesTest(unittest.TestCase):
                 assign(lambda c, member=member: c.members.append(member) or member)
 
     def test_member_already_declined(self) -> None:
-        with self.assertRaisesRegex(ValueError, "'good', which was not offered"):
+        with self.assertRaisesRegex(ValueError, "'good', which is not among the members to choose from"):
             assign(lambda c: MEMBERS[3] if c.members[0].draining else None)
 
     def test_id_instead_of_member(self) -> None:

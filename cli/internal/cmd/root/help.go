@@ -221,7 +221,7 @@ var tasks = []struct {
 	}},
 	{"inspect", "Inspect a cluster:", []string{"group", "history", "coordinator"}},
 	{"consume", "Run consumers:", []string{"consume", "demo", "run"}},
-	{"extend", "Build and host assignors:", []string{"plugin", "assign", "serve"}},
+	{"extend", "Build and run assignors:", []string{"plugin", "assign", "serve"}},
 	{"other", "Other commands:", []string{"help", "completion", "version"}},
 }
 
