@@ -42,7 +42,7 @@
 //     continue while a callback runs, and its context has a deadline.
 //  3. Failures are contained. The client reports an error or a panic of a
 //     callback. A failed OnRevoke or OnLost stops neither the other callbacks
-//     nor the rebalance.
+//     nor the rebalance, and no partition is lost because of it.
 //  4. Other partitions keep running. In a cooperative group, the handler goes on
 //     processing the partitions that the member keeps, even while a callback
 //     runs. In an eager group, every rebalance revokes all of a member's
@@ -73,8 +73,9 @@
 //   - Expect OnRevoke or OnLost even for partitions whose OnAssign has failed.
 //   - Write nothing for a partition after OnRevoke or OnLost has returned.
 //   - Protect your store from a former owner. A process that was frozen may
-//     get OnLost only after another member has taken over. So increment an epoch
-//     in your store in OnAssign, and let every write check that epoch. Do not use
+//     get OnLost only after another member has taken over, and can write until
+//     then. If such a late write could do harm, increment an epoch in your store
+//     in OnAssign, and let every write check that epoch. Do not use
 //     [Event.Generation] as the epoch, because a restarted static member can get
 //     the same generation as its predecessor.
 //   - Do not modify the slices and maps that a callback receives. You may keep
@@ -88,17 +89,19 @@
 //     generation, register an observer.
 //   - A callback's context is cancelled when its result is no longer needed.
 //   - The optional [OnPrepare] callback lets a partition's next owner load the
-//     state before the partition moves.
-//   - If a partition's committed offset is not known yet, the partition gets a
-//     later OnAssign of its own; see [OnAssign]. Setting a start offset discards
-//     the records that the consumer has prefetched.
+//     state before the partition moves. Under saramagroup, it needs a hand-over.
+//   - If the consumer cannot fetch a partition's committed offset yet, it leaves
+//     that partition out of OnAssign, and calls OnAssign for it later.
+//   - Setting a start offset discards the records that the consumer has
+//     prefetched.
 //   - A failed OnAssign stops package consumer, unless it is configured to retry.
 //     It then calls OnRevoke, and OnAssign again. Other rebalances go on between
 //     the attempts.
-//   - A stuck handler cannot block a revocation. When the drain timeout expires,
-//     the consumer cancels the handler's context. If the handler still does not
-//     return, its partition gets OnLost with [LossUndrained], and the other
-//     partitions are revoked as usual. The member reports the handler, counts as
-//     not ready, and does not read that partition again until the handler
-//     returns.
+//   - In package consumer, a stuck handler cannot block a revocation. When the
+//     drain timeout expires, the consumer cancels the handler's context. If the
+//     handler still does not return, its partition gets OnLost with
+//     [LossUndrained], and the other partitions are revoked as usual. The member
+//     reports the handler, counts as not ready, and does not read that partition
+//     again until the handler returns. Under saramagroup, a member with a stuck
+//     handler leaves the group.
 package callbacks

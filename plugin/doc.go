@@ -56,12 +56,14 @@
 // started, the member joins without the data, and the leader receives it only at
 // the next rebalance.
 //
-// When a plugin restarts, the application repeats the last call of OnAssignment
-// before it calls UserData, so that the new process can restore what it
-// remembered. The application does not repeat that call for a different version
-// of the plugin. In its first join after an upgrade, the wrapper therefore sends
-// the data of a plugin that remembers nothing, and so does franz-go. Packages
-// consumer and saramagroup send the older version's data in that join.
+// A plugin may remember the member's last assignment, in order to send it as
+// user data. A restart would lose that memory. So after a restart, the
+// application repeats the last call of OnAssignment before it calls UserData.
+//
+// After an upgrade, the application does not repeat that call, so the new
+// version does not know the last assignment when the member next joins. For that
+// one join, packages consumer and saramagroup send the old version's user data.
+// All other clients, including the wrapper, send what the new version returns.
 //
 // # SIGTERM and child processes
 //

@@ -120,7 +120,8 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has not been a stable member of {{ $labels.group }} for 10 minutes."
           runbook_url: docs/troubleshooting.md#rebalances-do-not-end
-      # Each start or stop explains six rebalances. Second rounds do not count.
+      # Each start or stop explains six rebalances. Second rounds count only under
+      # saramawrap, which has no reason of its own for them.
       - alert: GroupRebalancesTooOften
         expr: |
           max by (group) (

@@ -36,8 +36,8 @@ func NewSubscriber(
 	return subscriber, func() error { return errors.Join(attachment.Close(), subscriber.Close()) }, nil
 }
 
-// A tracer is Watermill's hook for its handler. In a group, a subscriber calls
-// no other method of it.
+// A tracer lets us wrap Watermill's handler. It needs only one method, because
+// a subscriber in a group calls none of the others.
 type tracer struct {
 	kafka.SaramaTracer // the service's own, or nil
 	attachment         *saramawrap.Attachment

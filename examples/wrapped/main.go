@@ -103,7 +103,9 @@ func (handler) ConsumeClaim(session sarama.ConsumerGroupSession, claim sarama.Co
 			if !open {
 				return nil
 			}
-			mark(session, m)
+			if err := count(session, m); err != nil {
+				return err
+			}
 		case <-session.Context().Done():
 			return nil
 		}

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"fmt"
 	"sync"
 
 	"github.com/IBM/sarama"
@@ -30,13 +31,21 @@ var tallies = &callbacks.PartitionState[*tally]{
 	},
 }
 
-// mark counts a record that the handler has finished, and marks it.
-func mark(session sarama.ConsumerGroupSession, m *sarama.ConsumerMessage) {
-	if t, ok := tallies.Get(strategy.TopicPartition{Topic: m.Topic, Partition: m.Partition}); ok {
-		t.Count++
-		t.Next = m.Offset + 1
+// count counts a record that the handler has finished, and marks it.
+func count(session sarama.ConsumerGroupSession, m *sarama.ConsumerMessage) error {
+	p := strategy.TopicPartition{Topic: m.Topic, Partition: m.Partition}
+	t, ok := tallies.Get(p)
+	if !ok {
+		return fmt.Errorf("%v has no tally", p)
 	}
+	t.Count++
+	t.Next = m.Offset + 1
 	session.MarkMessage(m, "")
+
+	if t.Count%1000 != 0 {
+		return nil
+	}
+	return save(session.Context(), p, t) // so that a crash repeats few records
 }
 
 // saved stands in for a database that all members share.

@@ -14,7 +14,7 @@ import (
 // ErrSticky means that labels or a capacity are set under the protocol name
 // "sticky", whose user data cannot carry them.
 var ErrSticky = errors.New(`an assignor named "sticky" cannot send labels or a capacity to the group's leader; ` +
-	"use another assignor, such as sticky?cooperative")
+	"use another assignor, such as sticky?cooperative, or strategy.Cooperative(sticky.Assignor{}) in Go")
 
 // NewBlocking returns a member for another Kafka client, which runs the classic
 // group protocol itself and calls an assignor in between. It refuses settings
