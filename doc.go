@@ -26,13 +26,13 @@
 //
 // # Other assignors
 //
-//   - [github.com/assignkit/assignkit/strategies/sticky] evens out the partition
-//     counts with the fewest moves. The other built-in assignors, such as range
-//     and round robin, are in the same directory.
+//   - [github.com/assignkit/assignkit/strategies/sticky] evens out the
+//     partition counts with the fewest moves. The other built-in assignors,
+//     such as range and round robin, are in the same directory.
 //   - [github.com/assignkit/assignkit/strategies/rules] reads a policy from a
 //     YAML file, which you can edit while the group runs.
-//   - [github.com/assignkit/assignkit/plugin] runs an assignor that is a separate
-//     executable.
+//   - [github.com/assignkit/assignkit/plugin] runs an assignor that is a
+//     separate executable.
 //
 // # Testing and previewing
 //

@@ -145,7 +145,7 @@ func (a *Assignment) SetStart(partition strategy.TopicPartition, start Start) er
 		err = ErrNotOwned
 	}
 	if err != nil {
-		return &PartitionError{Op: "set the start offset of", Partition: partition, Err: err}
+		return &PartitionError{Op: "set the start of", Partition: partition, Err: err}
 	}
 
 	if a.starts == nil {

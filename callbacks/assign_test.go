@@ -28,35 +28,35 @@ func TestSetStart(t *testing.T) {
 		"offset":    {partition: 2, start: callbacks.Start{From: callbacks.FromOffset, Offset: 9}},
 		"offset 0":  {partition: 2, start: callbacks.Start{From: callbacks.FromOffset}},
 		"timestamp": {partition: 2, start: callbacks.Start{From: callbacks.FromTimestamp, Time: noon}},
-		"not added": {partition: 3, wantErr: "set the start offset of orders-3: not the member's partition"},
+		"not added": {partition: 3, wantErr: "set the start of orders-3: not the member's partition"},
 		"negative offset": {
 			partition: 1,
 			start:     callbacks.Start{From: callbacks.FromOffset, Offset: -1},
-			wantErr: "set the start offset of orders-1: offset -1 is negative; " +
+			wantErr: "set the start of orders-1: offset -1 is negative; " +
 				"for an end of the log, use FromLatest or FromEarliest",
 		},
 		"offset without FromOffset": {
 			partition: 1,
 			start:     callbacks.Start{Offset: 9},
-			wantErr: `set the start offset of orders-1: offset 9 is set, but Start.From is "committed"; ` +
+			wantErr: `set the start of orders-1: offset 9 is set, but Start.From is "committed"; ` +
 				"set From to callbacks.FromOffset",
 		},
 		"time without FromTimestamp": {
 			partition: 1,
 			start:     callbacks.Start{From: callbacks.FromOffset, Time: noon},
-			wantErr: `set the start offset of orders-1: a time is set, but Start.From is "offset"; ` +
+			wantErr: `set the start of orders-1: a time is set, but Start.From is "offset"; ` +
 				"set From to callbacks.FromTimestamp",
 		},
 		"FromTimestamp without a time": {
 			partition: 1,
 			start:     callbacks.Start{From: callbacks.FromTimestamp},
-			wantErr: "set the start offset of orders-1: no time is set, but Start.From is FromTimestamp; " +
+			wantErr: "set the start of orders-1: no time is set, but Start.From is FromTimestamp; " +
 				"set Start.Time",
 		},
 		"unknown From": {
 			partition: 1,
 			start:     callbacks.Start{From: 9},
-			wantErr:   "set the start offset of orders-1: invalid Start.From value From(9)",
+			wantErr:   "set the start of orders-1: invalid Start.From value From(9)",
 		},
 	}
 	for name, test := range tests {

@@ -34,9 +34,9 @@
 //   - To state a condition that every assignment must meet, even if your
 //     function fails, use [ChooseWithin] and [ConstraintsFunc].
 //   - To read a measured value such as lag, declare it with [WithSignals].
-//   - To assign all partitions at once, implement [Assignor]. [Tabulate] numbers
-//     the group's members and partitions for you, and [Cooperative] makes the
-//     result fit for cooperative groups.
+//   - To assign all partitions at once, implement [Assignor]. [Tabulate]
+//     numbers the group's members and partitions for you, and [Cooperative]
+//     makes the result fit for cooperative groups.
 //   - To send data between the members and the leader, or to change a policy
 //     while the group runs, implement the optional interfaces that [Assignor]
 //     lists.

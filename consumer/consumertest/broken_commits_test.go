@@ -61,7 +61,7 @@ func TestCommitsWrongly(t *testing.T) {
 				_ = c.host.Commit(ctx, offset(partition{Topic: "orders", Partition: 2}, 0))
 				return nil
 			})},
-		{name: "starts a neighbour", rule: "outside", says: "set the start offset of orders-1: not the member's partition", make: spoiled(func(c *counter, f *callbacks.Funcs, _ *subject) {
+		{name: "starts a neighbour", rule: "outside", says: "set the start of orders-1: not the member's partition", make: spoiled(func(c *counter, f *callbacks.Funcs, _ *subject) {
 			f.OnAssign = func(ctx context.Context, a *assignment) error {
 				for p := range callbacks.Each(a.Added) {
 					p.Partition++

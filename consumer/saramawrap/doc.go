@@ -29,8 +29,8 @@
 //   - A start offset is the offset at which a claim begins to read. OnAssign or
 //     Setup can choose it. Otherwise it is the group's committed offset, and if
 //     there is none, Sarama's Offsets.Initial decides.
-//   - A member offers an assignor, or one of Sarama's strategies, by sending its
-//     name in the JoinGroup request.
+//   - A member offers an assignor, or one of Sarama's strategies, by sending
+//     its name in the JoinGroup request.
 //
 // # Eager and cooperative groups
 //
@@ -66,8 +66,8 @@
 // partitions of a deleted topic get OnRevoke.
 //
 // The wrapper also starts rebalances of its own, for example after an edit of a
-// rules file, or for [Group.Rejoin]. In an eager group, it does so by ending the
-// session, and Consume returns nil.
+// rules file, or for [Group.Rejoin]. In an eager group, it does so by ending
+// the session, and Consume returns nil.
 //
 // # Contexts and errors
 //
@@ -81,9 +81,9 @@
 // callbacks.ErrMisconfigured, the member also leaves the group, and later calls
 // of Consume return the same error without joining.
 //
-// Errors of OnRevoke and OnLost are only logged. A panic in ConsumeClaim ends the
-// process, as it does in plain Sarama. After a panic in Setup or Cleanup, OnLost
-// runs, and then Consume panics with the same value.
+// Errors of OnRevoke and OnLost are only logged. A panic in ConsumeClaim ends
+// the process, as it does in plain Sarama. After a panic in Setup or Cleanup,
+// OnLost runs, and then Consume panics with the same value.
 //
 // # What the wrapper does not support
 //
@@ -96,8 +96,8 @@
 //
 // docs/migrate/wrap-sarama.md explains how to switch a running group to the
 // wrapper, and back. docs/reference/wrapper.md has the time limits, the added
-// requests, and the faults under which the wrapper does worse than plain Sarama.
-// It also explains why the wrapper commits start offsets under
+// requests, and the faults under which the wrapper does worse than plain
+// Sarama. It also explains why the wrapper commits start offsets under
 // sarama.OffsetNewest.
 package saramawrap
 

@@ -162,8 +162,7 @@ func (a *Assignor) solve(ctx context.Context, problem *weighted.Problem) (weight
 
 func (a *Assignor) warnOfSplits(g *strategy.Group, split []int32) {
 	if len(split) > 0 {
-		a.reports.once("split", "no member may own all partitions of a together group; "+
-			"assigning them separately",
+		a.reports.once("split", "no member may own all partitions of a together group; assigning them separately",
 			slog.Int("units", len(split)), slog.String("group", g.Name))
 	}
 }

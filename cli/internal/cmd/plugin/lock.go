@@ -43,11 +43,11 @@ func newLock(io *iostreams.Streams, runF func(context.Context, *lockOptions) err
 		Short: "Allow executables to run as plugins, by pinning their SHA-256",
 		Long: `Allow executables to run as plugins. The command starts each executable, reads
 its description and tests it on a few groups. The command then adds the plugin
-to the lock file, and prints the entry, including the environment variables that
-the plugin will receive.
+to the lock file.
 
-If any executable fails, nothing is locked. Commit the lock file to version
-control.
+The command prints each entry, including the environment variables that the
+plugin will receive. If any executable fails, nothing is locked. Commit the lock
+file to version control.
 
 The default lock file is assignors.lock, in the same directory as the
 executables. --lock selects another file. By default, an application looks for

@@ -114,7 +114,7 @@ func TestInvalidMembers(t *testing.T) {
 	p := start(t, "-s", "sticky")
 	for want, q := range map[string]*pipe.MemberRequest{
 		"assignkit.labels gold": memberRequest(pipe.Describe, "auto", "gold"),
-		"no room for labels":    memberRequest(pipe.Describe, "auto", "a=b"),
+		"cannot send labels":    memberRequest(pipe.Describe, "auto", "a=b"),
 		"allow cannot work":     memberRequest(pipe.Describe, "allow"),
 		"auto, allow or refuse": memberRequest(pipe.Describe, "never"),
 	} {

@@ -112,7 +112,7 @@ func TestGrowingLagTriggersOneRebalancePerHoldDown(t *testing.T) {
 		a.Sees("a rebalance for signals", func(e consumer.Event) bool {
 			ended, ok := e.(consumer.RebalanceEnded)
 			return ok && ended.Cause == "signals" && ended.Leader &&
-				strings.HasPrefix(ended.Reason, "by count, lag, 1 partitions")
+				strings.HasPrefix(ended.Reason, "new values of count, lag move 1 partitions")
 		})
 		waitShareOfFirstOwner(t, 1, a, b)
 
