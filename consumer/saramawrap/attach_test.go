@@ -451,7 +451,8 @@ func TestCallbacksWithoutAHandlerAreReported(t *testing.T) {
 
 			l.start("a", setup{})
 
-			l.awaitLog(`level=ERROR msg="the callbacks are unused`)
+			l.awaitLog(`level=ERROR msg="the callbacks are unused, ` +
+				`because the library has not called a handler from Wrap"`)
 		})
 	}
 }
