@@ -3,6 +3,7 @@ package rules_test
 import (
 	"context"
 	"fmt"
+	"math/rand/v2"
 	"reflect"
 	"slices"
 	"strconv"
@@ -11,6 +12,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/assignkit/assignkit/internal/group/verdict"
+	"github.com/assignkit/assignkit/internal/testkit/tune"
 	"github.com/assignkit/assignkit/strategies/rules"
 	"github.com/assignkit/assignkit/strategies/sticky"
 	"github.com/assignkit/assignkit/strategy"
@@ -123,6 +125,49 @@ func TestToleranceDecidesWhetherAnythingMoves(t *testing.T) {
 
 		if !slices.Equal(got, c.want) {
 			t.Errorf("%s: got %v, want %v", name, got, c.want)
+		}
+	}
+}
+
+// sparse returns a group in which many members' fair share is less than one
+// partition.
+func sparse(random *rand.Rand) *strategy.Group {
+	g := &strategy.Group{Topics: []strategy.Topic{{Name: "t"}, {Name: "u"}, {Name: "v"}}}
+	for m := range 3 + random.IntN(4) {
+		g.Members = append(g.Members, strategy.Member{ID: strconv.Itoa(m), Capacity: 1 + random.Int32N(3)})
+	}
+
+	for i := range g.Topics {
+		topic := &g.Topics[i]
+		for m := range g.Members {
+			if random.IntN(2) == 0 {
+				continue
+			}
+			member := &g.Members[m]
+			member.Topics = append(member.Topics, topic.Name)
+			if random.IntN(2) == 0 {
+				owned := strategy.TopicPartitions{Topic: topic.Name, Partitions: []int32{topic.Partitions}}
+				member.Owned = append(member.Owned, owned)
+				topic.Partitions++
+			}
+		}
+		topic.Partitions += random.Int32N(2)
+	}
+	return g
+}
+
+// In a group this small, one partition is far more than the default tolerance.
+func TestToleranceExcusesNoWholePartitionInASmallGroup(t *testing.T) {
+	policy := mustNew(t, rules.Config{Eligible: "true"})
+	for seed := range uint64(tune.Cases(100_000)) {
+		g := sparse(rand.New(rand.NewPCG(seed, 0)))
+		same := *g
+		want, _ := settle(t, sticky.Assignor{}, &same)
+
+		got, _ := settle(t, policy, g)
+
+		if !slices.Equal(got, want) {
+			t.Errorf("seed %d: got %v, want sticky's %v", seed, got, want)
 		}
 	}
 }

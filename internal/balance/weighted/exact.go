@@ -273,7 +273,7 @@ func tolerate(ctx context.Context, problem *Problem, options Options, exact Resu
 
 	s := newSolver(ctx, problem, options)
 	s.findHomes()
-	s.setTargets()
+	s.setFairShares()
 	s.keep()
 	s.place()
 	s.rebalancePlaced()

@@ -71,6 +71,16 @@ func (s *solver) setTargets() {
 	water.finish()
 }
 
+// setFairShares is like setTargets, but treats oversized items as divisible too.
+// Pinning favors an item's home and can give another member a target of 0, so
+// an idle member would appear to have its fair share.
+func (s *solver) setFairShares() {
+	water := newFilling(s)
+	water.precise = fillPrecise
+	water.converge()
+	water.finish()
+}
+
 // newFilling returns a filling in which no weight has been spread yet.
 func newFilling(s *solver) *filling {
 	classes := s.classes.len()
