@@ -65,6 +65,28 @@ func TestSpreadAssignsAndIsJudgedAsSticky(t *testing.T) {
 	})
 }
 
+func TestTopicThatNoMemberMayOwnNeedsNoClasses(t *testing.T) {
+	policy := mustNew(t, rules.Config{Eligible: `partition.topic != "t0"`, Spread: "partition.active"})
+	g := tiered(2, []int32{1, 1}, []int32{4, 0})
+	g.Topics[1].Signals = map[string][]float64{"active": {1, 1, 0, 0}}
+	table, err := strategy.Tabulate(g)
+	if err != nil {
+		t.Fatalf("Tabulate() = %v, want no error", err)
+	}
+
+	for _, a := range []strategy.Assignor{policy, sticky.Assignor{Within: policy, Spread: byActive}} {
+		got, err := a.Assign(t.Context(), g)
+		if err != nil || got.Stopped != "" || strategy.Count(got.Members["m001"]) != 2 {
+			t.Errorf("%s: Assign() = %+v, %v, want a complete, even result", a.Name(), got, err)
+		}
+
+		metrics, err := table.MeasureFor(t.Context(), a, &got)
+		if err != nil || !metrics.Policy.Known {
+			t.Errorf("%s: MeasureFor() = %+v, %v, want a known optimum", a.Name(), metrics.Policy, err)
+		}
+	}
+}
+
 func TestSpreadWithoutItsSignal(t *testing.T) {
 	for name, c := range map[string]struct {
 		spread string

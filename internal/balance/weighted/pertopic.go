@@ -10,7 +10,7 @@ import (
 )
 
 // StoppedUnknownClass is the Stopped of a result whose Problem.Spread has an
-// unknown number.
+// unknown number for a partition that some member may own.
 const StoppedUnknownClass = "balance: a signal for spread is missing, so partitions stay with their owners"
 
 // RanOut reports whether a result's Stopped means that the solver ran out of
@@ -41,6 +41,14 @@ func (p *Problem) PoolOf(i int32) []int32 {
 	pools := p.pools()
 	has := func(pool pertopic.Pool) bool { return slices.Contains(pool.Partitions, i) }
 	return pools[slices.IndexFunc(pools, has)].Partitions
+}
+
+// spreadUnknown reports whether Spread has an unknown number for a partition
+// that some member may own. The other partitions do not affect the result.
+func (p *Problem) spreadUnknown() bool {
+	return slices.ContainsFunc(p.Spread, math.IsNaN) && slices.ContainsFunc(p.pools(), func(pool pertopic.Pool) bool {
+		return len(pool.Members) > 0 && math.IsNaN(p.Spread[pool.Partitions[0]])
+	})
 }
 
 // solveUnknownSpread solves a problem in which some numbers of Spread are not
@@ -84,7 +92,7 @@ func solveUnknownSpread(ctx context.Context, problem *Problem, options Options) 
 // The excess is that of the topics or, if they are all even, that of the
 // totals.
 func OptimumPerTopic(problem *Problem, owner []int32) (Optimal, error) {
-	if !problem.countable() || slices.ContainsFunc(problem.Spread, math.IsNaN) {
+	if !problem.countable() || problem.spreadUnknown() {
 		return Optimal{}, nil
 	}
 

@@ -3,7 +3,6 @@ package weighted
 import (
 	"cmp"
 	"context"
-	"math"
 	"slices"
 )
 
@@ -25,7 +24,7 @@ func Solve(ctx context.Context, problem *Problem, options Options) (Result, erro
 	if delegate && (!problem.countable() || options.MaxMoves != 0 || options.MaxWeight != 0) {
 		return Result{}, malformed("locality or per_topic with weights, units, limits, preferences or a move limit")
 	}
-	if slices.ContainsFunc(problem.Spread, math.IsNaN) {
+	if problem.spreadUnknown() {
 		return solveUnknownSpread(ctx, problem, options)
 	}
 
