@@ -129,6 +129,34 @@ func TestToleranceDecidesWhetherAnythingMoves(t *testing.T) {
 	}
 }
 
+// Every member's fair share is 50, so 49 and 51 are exactly at the tolerance.
+func TestLoadsAtTheEdgeOfTheToleranceStay(t *testing.T) {
+	policy := mustNew(t, rules.Config{Eligible: "true"})
+	for seed := range uint64(tune.Cases(4000)) {
+		random := rand.New(rand.NewPCG(seed, 0))
+		g := &strategy.Group{Topics: []strategy.Topic{{Name: "t"}, {Name: "u"}, {Name: "v"}}}
+		for m, load := range []int32{51, 49, 50, 50, 50, 50}[:3+random.IntN(4)] {
+			member := strategy.Member{ID: strconv.Itoa(m)}
+			first, count := random.IntN(2), random.Int32N(load)
+			for i, count := range []int32{count, load - count} {
+				topic := &g.Topics[first+i]
+				owned := strategy.TopicPartitions{Topic: topic.Name}
+				for range count {
+					owned.Partitions = append(owned.Partitions, topic.Partitions)
+					topic.Partitions++
+				}
+				member.Topics = append(member.Topics, topic.Name)
+				member.Owned = append(member.Owned, owned)
+			}
+			g.Members = append(g.Members, member)
+		}
+
+		if counts, moves := settle(t, policy, g); moves > 0 {
+			t.Errorf("seed %d: got %d moves to %v, want none", seed, moves, counts)
+		}
+	}
+}
+
 // sparse returns a group in which many members' fair share is less than one
 // partition.
 func sparse(random *rand.Rand) *strategy.Group {

@@ -281,9 +281,13 @@ func tolerate(ctx context.Context, problem *Problem, options Options, exact Resu
 		return Result{}, ctx.Err()
 	}
 
+	// The shares are approximate. Without a margin, their error would decide
+	// whether a load at the edge of the tolerance moves.
+	tolerance := s.o.tolerance + fillPrecise
+
 	// With few items, even the exact loads can miss their targets.
 	for m, load := range s.load {
-		if load != exact.Loads[m] && math.Abs(float64(load)-s.target[m]) > float64(s.o.tolerance*s.target[m]) {
+		if load != exact.Loads[m] && math.Abs(float64(load)-s.target[m]) > float64(tolerance*s.target[m]) {
 			return exact, nil
 		}
 	}
