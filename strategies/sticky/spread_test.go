@@ -68,6 +68,34 @@ func TestPartitionsOfUnknownClassStayWithTheirOwners(t *testing.T) {
 	})
 }
 
+// The second round must not find other totals than the first round planned, or
+// it would move partitions of known classes again.
+func TestPartitionOfUnknownClassNeedsNoThirdRound(t *testing.T) {
+	first := func(topic string) []strategy.TopicPartitions {
+		return []strategy.TopicPartitions{{Topic: topic, Partitions: []int32{0}}}
+	}
+	all := []string{"t", "u", "v"}
+	g := &strategy.Group{
+		Topics: []strategy.Topic{
+			{Name: "t", Partitions: 1},
+			{Name: "u", Partitions: 3, Signals: map[string][]float64{"class": {0, 0, 1}}},
+			{Name: "v", Partitions: 1, Signals: map[string][]float64{"class": {0}}},
+		},
+		Members: []strategy.Member{
+			{ID: "m0", Topics: all, Draining: true, Owned: first("t")},
+			{ID: "m1", Topics: all, Capacity: 2, Owned: first("v")},
+			{ID: "m2", Topics: all},
+			{ID: "m3", Topics: all, Capacity: 2},
+		},
+	}
+
+	_, rounds, _ := settle(t, strategy.Cooperative(sticky.Assignor{Spread: bySignal}), g)
+
+	if rounds > 2 {
+		t.Errorf("settled in %d rounds, want at most 2", rounds)
+	}
+}
+
 // Derive looks at the totals, so it could claim that a move would be better.
 func TestSpreadExplainsEveryPartitionWithoutABetterOwner(t *testing.T) {
 	property(t, tune.Cases(2_000), func(t *rapid.T) {

@@ -24,6 +24,9 @@ import (
 type Pool struct {
 	Partitions []int32 // indexes into Problem.Owner
 	Members    []int32 // those that may own them, ascending
+	// Free means that the pool is not spread, and counts only for the totals.
+	// None of its partitions may have an owner that could keep it.
+	Free bool
 }
 
 // Topics returns a pool for each topic of a valid problem. The pools' lists
@@ -61,7 +64,7 @@ func Split[K comparable](pools []Pool, classOf []K) (parts []Pool) {
 
 // Solve assigns the partitions of a valid problem, each of which must be in one
 // pool. It sets the result's Owner, Loads and Stopped. The budget is that of
-// [balance.Options]; every pool is even however small it is.
+// [balance.Options]; pools that are not free are even however small it is.
 func Solve(problem *balance.Problem, pools []Pool, budget int64) (balance.Result, error) {
 	s := newSolver(problem, pools)
 	s.left = cmp.Or(budget, balance.DefaultBudget)
@@ -159,6 +162,10 @@ func (s *solver) deal() {
 	turn := 0
 	for number := range s.pools {
 		pool := &s.pools[number]
+		if pool.Free {
+			turn = s.dealFree(int32(number), turn)
+			continue
+		}
 
 		// A member's surplus is what it owns of the pool beyond its floor.
 		for _, i := range pool.Partitions {
@@ -197,10 +204,40 @@ func (s *solver) deal() {
 	}
 }
 
+// dealFree hands out all partitions of a free pool as extras, for which every
+// member ties. It begins with an even division, so that the pool stays spread
+// where the totals allow. It returns the next turn of deal's round-robin.
+func (s *solver) dealFree(number int32, turn int) int {
+	pool := &s.pools[number]
+	even := pool.quota
+	pool.quota = quota{floors: make([]int32, len(pool.Members)), tied: pool.Members}
+	pool.flags = make([]flags, len(pool.tied))
+
+	for k := range pool.Members {
+		for range even.floorOf(k) {
+			s.grant(extra{number, int32(k)})
+		}
+	}
+	for k := range even.extras {
+		s.grant(extra{number, int32((turn + k) % len(pool.tied))})
+	}
+	return turn + even.extras
+}
+
+// hold records that a tied member gains (1) or loses (-1) an extra. A member may
+// hold many extras of a free pool, so those change its floor instead.
+func (p *pool) hold(position, change int32) {
+	if p.Free {
+		p.floors[position] += change
+		return
+	}
+	p.flags[position].holds = change > 0
+}
+
 // grant gives an extra to a tied member.
 func (s *solver) grant(granted extra) {
 	pool := &s.pools[granted.pool]
-	pool.flags[granted.position].holds = true
+	pool.hold(granted.position, 1)
 	holder := &s.members[pool.tied[granted.position]]
 	holder.extras = append(holder.extras, granted)
 	holder.load++
@@ -209,7 +246,7 @@ func (s *solver) grant(granted extra) {
 // withdraw takes away holder.extras[index]. The last extra takes its place.
 func (s *solver) withdraw(holder *member, index int) {
 	withdrawn := holder.extras[index]
-	s.pools[withdrawn.pool].flags[withdrawn.position].holds = false
+	s.pools[withdrawn.pool].hold(withdrawn.position, -1)
 
 	last := len(holder.extras) - 1
 	holder.extras[index] = holder.extras[last]

@@ -1,7 +1,6 @@
 package weighted
 
 import (
-	"context"
 	"math"
 	"slices"
 
@@ -21,7 +20,10 @@ func RanOut(stopped string) bool {
 
 // pools returns the sets of partitions of one topic that have the same eligible
 // members and the same number in Spread. Options.PerTopic spreads each evenly.
-func (p *Problem) pools() []pertopic.Pool {
+func (p *Problem) pools() []pertopic.Pool { return pertopic.Split(p.eligiblePools(), p.Spread) }
+
+// eligiblePools is like pools, but ignores Spread.
+func (p *Problem) eligiblePools() []pertopic.Pool {
 	classes, classOf := p.classify(nil, nil)
 
 	pools := pertopic.Topics(&p.Problem)
@@ -32,7 +34,7 @@ func (p *Problem) pools() []pertopic.Pool {
 	for i := range pools {
 		pools[i].Members = p.staying(classes.list(classOf[pools[i].Partitions[0]]))
 	}
-	return pertopic.Split(pools, p.Spread)
+	return pools
 }
 
 // PoolOf returns the partitions that Options.PerTopic spreads along with
@@ -46,35 +48,50 @@ func (p *Problem) PoolOf(i int32) []int32 {
 // spreadUnknown reports whether Spread has an unknown number for a partition
 // that some member may own. The other partitions do not affect the result.
 func (p *Problem) spreadUnknown() bool {
-	return slices.ContainsFunc(p.Spread, math.IsNaN) && slices.ContainsFunc(p.pools(), func(pool pertopic.Pool) bool {
-		return len(pool.Members) > 0 && math.IsNaN(p.Spread[pool.Partitions[0]])
-	})
+	if !slices.ContainsFunc(p.Spread, math.IsNaN) {
+		return false // the usual case, which needs no lists of candidates
+	}
+
+	for i, members := range p.Candidates() {
+		if len(members) > 0 && math.IsNaN(p.Spread[i]) {
+			return true
+		}
+	}
+	return false
 }
 
 // solveUnknownSpread solves a problem in which some numbers of Spread are not
-// known. Any move of such a partition might put all of a class on one member.
-// So it first decides those partitions with forced moves alone, and then pins
-// them while it spreads the rest.
-func solveUnknownSpread(ctx context.Context, problem *Problem, options Options) (Result, error) {
-	counted := *problem
-	counted.Spread = nil
-	kept, err := Solve(ctx, &counted, Options{MaxMoves: -1})
-	if err != nil {
-		return Result{}, err
+// known. Any move of such a partition might put all of a class on one member,
+// so it stays with an owner that may keep it.
+//
+// The partitions that need a new owner are solved together with the known
+// classes. If they were placed first, a cooperative group's second round could
+// place them differently, and then move others to even out the totals again.
+func solveUnknownSpread(problem *Problem, options Options) (Result, error) {
+	var known, free []pertopic.Pool
+	pinned := make([][]int32, problem.Members)
+	for _, pool := range problem.eligiblePools() {
+		readers := pertopic.Readers(&problem.Problem, pool.Members)
+		var classified, homeless []int32
+		for _, i := range pool.Partitions {
+			owner := problem.OwnerOf(i)
+			_, keeps := slices.BinarySearch(readers, owner)
+			switch {
+			case !math.IsNaN(problem.Spread[i]):
+				classified = append(classified, i)
+			case keeps:
+				pinned[owner] = append(pinned[owner], i)
+			default:
+				homeless = append(homeless, i)
+			}
+		}
+		known = append(known, pertopic.Pool{Partitions: classified, Members: pool.Members})
+		free = append(free, pertopic.Pool{Partitions: homeless, Members: pool.Members, Free: true})
 	}
 
 	// A member's pinned partitions become a pool that only this member may own,
-	// so that they count for its total. NaN equals nothing, so no other pool has
-	// both a known and an unknown partition.
-	pools := slices.DeleteFunc(problem.pools(), func(pool pertopic.Pool) bool {
-		return math.IsNaN(problem.Spread[pool.Partitions[0]])
-	})
-	pinned := make([][]int32, problem.Members)
-	for i, owner := range kept.Owner {
-		if owner != None && math.IsNaN(problem.Spread[i]) {
-			pinned[owner] = append(pinned[owner], int32(i))
-		}
-	}
+	// so that they count for its total.
+	pools := append(pertopic.Split(known, problem.Spread), free...)
 	for member, partitions := range pinned {
 		pools = append(pools, pertopic.Pool{Partitions: partitions, Members: []int32{int32(member)}})
 	}

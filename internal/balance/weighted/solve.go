@@ -25,7 +25,7 @@ func Solve(ctx context.Context, problem *Problem, options Options) (Result, erro
 		return Result{}, malformed("locality or per_topic with weights, units, limits, preferences or a move limit")
 	}
 	if problem.spreadUnknown() {
-		return solveUnknownSpread(ctx, problem, options)
+		return solveUnknownSpread(problem, options)
 	}
 
 	exact, decided, err := solveExact(problem, options)
