@@ -1,6 +1,7 @@
 package sticky_test
 
 import (
+	"reflect"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -93,6 +94,49 @@ func TestPartitionOfUnknownClassNeedsNoThirdRound(t *testing.T) {
 
 	if rounds > 2 {
 		t.Errorf("settled in %d rounds, want at most 2", rounds)
+	}
+}
+
+// Partitions of unknown class cannot move again. If they gathered on one member,
+// the next member to join could not get its share.
+func TestPartitionsOfUnknownClassDoNotGather(t *testing.T) {
+	all := []string{"t", "u"}
+	owned := func(topic string, partitions ...int32) strategy.TopicPartitions {
+		return strategy.TopicPartitions{Topic: topic, Partitions: partitions}
+	}
+	for _, ids := range [][2]string{{"b", "c"}, {"c", "b"}} {
+		g := &strategy.Group{
+			Topics: []strategy.Topic{
+				{Name: "t", Partitions: 2, Signals: map[string][]float64{"class": {0, 1}}},
+				{Name: "u", Partitions: 4},
+			},
+			Members: []strategy.Member{
+				{ID: ids[0], Topics: all, Owned: []strategy.TopicPartitions{owned("t", 1), owned("u", 1)}},
+				{ID: ids[1], Topics: all, Owned: []strategy.TopicPartitions{owned("u", 2, 3)}},
+			},
+		}
+
+		answer := assign(t, sticky.Assignor{Spread: bySignal}, g)
+
+		want := []strategy.TopicPartitions{owned("t", 1), owned("u", 0, 1)}
+		if got := answer.Members[ids[0]]; !reflect.DeepEqual(got, want) {
+			t.Errorf("%s gets %v, want %v", ids[0], got, want)
+		}
+	}
+}
+
+// Neighboring partitions often share a class, as the active ones of a ring do.
+func TestNeighborsOfUnknownClassGetDifferentOwners(t *testing.T) {
+	g := &strategy.Group{
+		Topics:  []strategy.Topic{{Name: "t", Partitions: 4}},
+		Members: []strategy.Member{{ID: "a", Topics: []string{"t"}}, {ID: "b", Topics: []string{"t"}}},
+	}
+
+	answer := assign(t, sticky.Assignor{Spread: bySignal}, g)
+
+	want := []strategy.TopicPartitions{{Topic: "t", Partitions: []int32{0, 2}}}
+	if got := answer.Members["a"]; !reflect.DeepEqual(got, want) {
+		t.Errorf("a gets %v, want %v", got, want)
 	}
 }
 

@@ -23,7 +23,11 @@ func (s *solver) place() (balance.Result, error) {
 		pool := &s.pools[i]
 		pool.count(counts)
 		if s.problem.MemberRack == nil || s.problem.RackStart == nil || len(pool.Members) == 1 {
-			s.placeInOrder(pool, counts, result.Owner)
+			if pool.Free {
+				pool.placeInTurn(counts, result.Owner)
+			} else {
+				s.placeInOrder(pool, counts, result.Owner)
+			}
 			continue
 		}
 
@@ -77,6 +81,21 @@ func (s *solver) placeInOrder(pool *pool, counts, owner []int32) {
 		}
 		owner[partition] = pool.Members[next]
 		counts[owner[partition]]--
+	}
+}
+
+// placeInTurn gives the members one partition each in turn, up to their counts.
+// It leaves all counts at 0. The classes of a free pool are not known, and
+// neighboring partitions often share one.
+func (p *pool) placeInTurn(counts, owner []int32) {
+	queue := slices.DeleteFunc(slices.Clone(p.Members), func(m int32) bool { return counts[m] == 0 })
+	for k, partition := range p.Partitions {
+		m := queue[k]
+		owner[partition] = m
+		counts[m]--
+		if counts[m] > 0 {
+			queue = append(queue, m)
+		}
 	}
 }
 

@@ -102,9 +102,17 @@ func (d *division) fill(partitions int) {
 	// Each remaining partition goes where it adds least.
 	heap.Init(d)
 	for range partitions {
-		d.counts[d.order[0]]++
-		heap.Fix(d, 0)
+		d.add()
 	}
+}
+
+// add gives one partition to the first member of the heap, and returns that
+// member's position.
+func (d *division) add() int {
+	k := d.order[0]
+	d.counts[k]++
+	heap.Fix(d, 0)
+	return k
 }
 
 // next returns the marginal of the next partition of the member at position k.

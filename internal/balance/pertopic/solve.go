@@ -14,6 +14,7 @@ package pertopic
 
 import (
 	"cmp"
+	"container/heap"
 	"math"
 	"slices"
 
@@ -25,7 +26,9 @@ type Pool struct {
 	Partitions []int32 // indexes into Problem.Owner
 	Members    []int32 // those that may own them, ascending
 	// Free means that the pool is not spread, and counts only for the totals.
-	// None of its partitions may have an owner that could keep it.
+	// None of its partitions may have an owner that could keep it. Where the
+	// objectives tie, the solver tries to even out the members' counts of this
+	// pool and the earlier ones.
 	Free bool
 }
 
@@ -163,7 +166,7 @@ func (s *solver) deal() {
 	for number := range s.pools {
 		pool := &s.pools[number]
 		if pool.Free {
-			turn = s.dealFree(int32(number), turn)
+			s.dealFree(int32(number))
 			continue
 		}
 
@@ -205,23 +208,21 @@ func (s *solver) deal() {
 }
 
 // dealFree hands out all partitions of a free pool as extras, for which every
-// member ties. It begins with an even division, so that the pool stays spread
-// where the totals allow. It returns the next turn of deal's round-robin.
-func (s *solver) dealFree(number int32, turn int) int {
+// member ties. Each goes where it adds least to the loads dealt so far.
+func (s *solver) dealFree(number int32) {
 	pool := &s.pools[number]
-	even := pool.quota
 	pool.quota = quota{floors: make([]int32, len(pool.Members)), tied: pool.Members}
 	pool.flags = make([]flags, len(pool.tied))
 
-	for k := range pool.Members {
-		for range even.floorOf(k) {
-			s.grant(extra{number, int32(k)})
-		}
+	lightest := &division{order: balance.UpTo[int](len(pool.Members))}
+	for _, m := range pool.Members {
+		lightest.counts = append(lightest.counts, s.members[m].load)
+		lightest.capacities = append(lightest.capacities, s.members[m].capacity)
 	}
-	for k := range even.extras {
-		s.grant(extra{number, int32((turn + k) % len(pool.tied))})
+	heap.Init(lightest)
+	for range pool.Partitions {
+		s.grant(extra{number, int32(lightest.add())})
 	}
-	return turn + even.extras
 }
 
 // hold records that a tied member gains (1) or loses (-1) an extra. A member may

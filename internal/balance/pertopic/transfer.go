@@ -237,6 +237,11 @@ func (s *solver) giveUp(giver *member, takes func(*member) bool) bool {
 			continue
 		}
 
+		// A free pool was dealt evenly, so other pools get the first chance.
+		if pool.Free && !s.relays {
+			continue
+		}
+
 		// On success the arc stays, as withdraw puts another extra in its
 		// place.
 		position, found := s.receiver(pool, takes)

@@ -90,11 +90,13 @@ func solveUnknownSpread(problem *Problem, options Options) (Result, error) {
 	}
 
 	// A member's pinned partitions become a pool that only this member may own,
-	// so that they count for its total.
-	pools := append(pertopic.Split(known, problem.Spread), free...)
+	// so that they count for its total. These pools come first, so that the free
+	// ones even them out: what gathers on one member cannot move again.
+	var pools []pertopic.Pool
 	for member, partitions := range pinned {
 		pools = append(pools, pertopic.Pool{Partitions: partitions, Members: []int32{int32(member)}})
 	}
+	pools = slices.Concat(pools, free, pertopic.Split(known, problem.Spread))
 
 	even, err := pertopic.Solve(&problem.Problem, pools, options.Even.Budget)
 	if err != nil {
