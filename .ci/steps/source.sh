@@ -29,8 +29,9 @@ vet() {
 # lint looks at a copy, which is always in the same place: golangci-lint caches what it has found with the paths of files, and reads those again. All
 # modules are one workspace there, so that what they depend on is analysed once.
 lint() {
-	renice -n 19 "$BASHPID" >/dev/null # tests have deadlines, and this only computes
+	# The download comes first: at the lowest priority, its TLS handshake times out on a busy machine.
 	bin=$(.ci/tool golangci-lint "$lint_version" github.com/golangci/golangci-lint/v2/cmd/golangci-lint)
+	renice -n 19 "$BASHPID" >/dev/null # tests have deadlines, and the rest only computes
 	mkdir -p "$cache/lint"
 	exec 5>"$cache/lint/lock"
 	flock 5
