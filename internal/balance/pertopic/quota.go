@@ -28,6 +28,10 @@ func (q *quota) floorOf(position int) int32 {
 
 // divide returns the quota of a pool that has members and partitions.
 func (s *solver) divide(pool Pool) quota {
+	if pool.Free { // any division will do, so every member ties
+		return quota{floors: make([]int32, len(pool.Members)), tied: pool.Members}
+	}
+
 	differs := func(m int32) bool { return s.members[m].capacity != s.members[pool.Members[0]].capacity }
 	if s.problem.Capacity != nil && slices.ContainsFunc(pool.Members, differs) {
 		return s.divideByCapacity(pool)

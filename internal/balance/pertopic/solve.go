@@ -211,7 +211,6 @@ func (s *solver) deal() {
 // member ties. Each goes where it adds least to the loads dealt so far.
 func (s *solver) dealFree(number int32) {
 	pool := &s.pools[number]
-	pool.quota = quota{floors: make([]int32, len(pool.Members)), tied: pool.Members}
 	pool.flags = make([]flags, len(pool.tied))
 
 	lightest := &division{order: balance.UpTo[int](len(pool.Members))}

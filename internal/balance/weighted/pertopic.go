@@ -70,17 +70,15 @@ func (p *Problem) spreadUnknown() bool {
 func solveUnknownSpread(problem *Problem, options Options) (Result, error) {
 	var known, free []pertopic.Pool
 	pinned := make([][]int32, problem.Members)
+	homes := problem.partitionHomes(nil)
 	for _, pool := range problem.eligiblePools() {
-		readers := pertopic.Readers(&problem.Problem, pool.Members)
 		var classified, homeless []int32
 		for _, i := range pool.Partitions {
-			owner := problem.OwnerOf(i)
-			_, keeps := slices.BinarySearch(readers, owner)
 			switch {
 			case !math.IsNaN(problem.Spread[i]):
 				classified = append(classified, i)
-			case keeps:
-				pinned[owner] = append(pinned[owner], i)
+			case homes[i] != None:
+				pinned[homes[i]] = append(pinned[homes[i]], i)
 			default:
 				homeless = append(homeless, i)
 			}
