@@ -20,11 +20,15 @@ import (
 // Records cannot be taken back from a channel, because the handler could
 // receive a later one meanwhile, and mark it. Nor can the channel do without a
 // buffer, from which handlers collect their batches. So a relay has a channel
-// of its own, and keeps only about twice as many records in it as the handler
-// takes at a time.
+// of its own, and keeps about twice as many records in it as the handler takes
+// in one window of time, or in one batch. If those would fill the channel, the
+// relay does no pacing at all, and blocks on the channel as Sarama does.
 
 const (
-	// relayTick is how soon a relay looks again at a handler that is behind.
+	// relayWindow is for how long a relay counts the records that the handler
+	// takes. It counts only time in which the handler is behind.
+	relayWindow = 100 * time.Millisecond
+	// relayTick is how soon a relay looks again at a handler that it paces.
 	relayTick = 10 * time.Millisecond
 	// leastRelayed keeps a record ready for the handler between two looks.
 	leastRelayed = 2
@@ -57,13 +61,14 @@ type relay struct {
 	closing  func() chan *sarama.ConsumerMessage // returns one channel, which closes soon after the first call
 
 	// Only the relay's goroutine uses these fields.
-	limit int // of the records in messages
-	timer *time.Timer
+	limit  int           // of the records in messages
+	taken  int           // by the handler, in this window
+	waited time.Duration // for the handler, in this window
 }
 
 func startRelay(ctx context.Context, claim sarama.ConsumerGroupClaim) *relay {
 	r := &relay{
-		ConsumerGroupClaim: claim, ctx: ctx, limit: leastRelayed, timer: time.NewTimer(relayTick),
+		ConsumerGroupClaim: claim, ctx: ctx, limit: leastRelayed,
 		messages: make(chan *sarama.ConsumerMessage, max(leastRelayed, cap(claim.Messages()))),
 		closing: sync.OnceValue(func() chan *sarama.ConsumerMessage {
 			closing := make(chan *sarama.ConsumerMessage)
@@ -92,37 +97,59 @@ func (r *relay) Messages() <-chan *sarama.ConsumerMessage {
 	return r.closing()
 }
 
-// pass sends a record once there is room, and adapts the limit while it waits.
-// It reports false if ctx ends first. It looks less often the longer it waits,
-// because hundreds of slow claims would otherwise keep a processor busy.
+// pass sends a record once there is room. It reports false if ctx ends first.
 func (r *relay) pass(m *sarama.ConsumerMessage) bool {
-	for tick := relayTick; r.ctx.Err() == nil; {
+	// A channel cannot signal that it has fallen below the limit, so the relay
+	// looks. It looks less often the longer it waits, because hundreds of slow
+	// claims would otherwise keep a processor busy.
+	for waited := time.Duration(0); r.ctx.Err() == nil; {
 		waiting := len(r.messages)
-		if waiting < r.limit {
+		if r.limit == cap(r.messages) {
+			r.taken++ // each record takes the place of another
+		}
+
+		switch {
+		case waiting < r.limit:
 			r.messages <- m
 			return true
+		case r.limit == cap(r.messages):
+			return r.block(m)
 		}
 
-		// A fast handler must not wait for the next tick.
-		var full chan<- *sarama.ConsumerMessage
-		if r.limit == cap(r.messages) {
-			full = r.messages
-		}
-		r.timer.Reset(tick)
-		select {
-		case full <- m:
-			return true
-		case <-r.timer.C:
-		}
-
-		// A handler that has taken nothing may be slow, or busy with a batch.
-		// Stop sending blindly, so that its next take shows which.
-		r.limit = min(r.limit, cap(r.messages)-1)
-		tick = min(tick*3/2, 10*relayTick)
-		if taken := waiting - len(r.messages); taken > 0 {
-			r.limit = min(max(2*taken, r.limit/2), cap(r.messages))
-			tick = relayTick // in a longer one, several single takes would pass for a batch
-		}
+		tick := min(max(relayTick, waited/10), relayWindow)
+		time.Sleep(tick)
+		waited += tick
+		r.taken += waiting - len(r.messages)
+		r.adapt(tick)
 	}
 	return false
+}
+
+// block sends a record into the full channel.
+func (r *relay) block(m *sarama.ConsumerMessage) bool {
+	began := time.Now()
+	select {
+	case r.messages <- m:
+		r.adapt(time.Since(began))
+		return true
+	case <-r.ctx.Done():
+		return false
+	}
+}
+
+// adapt follows each wait. The limit rises at once, but falls only at the end of
+// a window, and only by half. A window lasts until the handler has taken a
+// record, so that a long write does not make the next batch smaller.
+func (r *relay) adapt(waited time.Duration) {
+	least := r.limit
+	r.waited += waited
+	ended := r.waited >= relayWindow && r.taken > 0
+	if ended {
+		least /= 2
+	}
+
+	r.limit = min(max(2*r.taken, least), cap(r.messages))
+	if ended {
+		r.taken, r.waited = 0, 0
+	}
 }
