@@ -247,16 +247,21 @@ func (g *group) Rejoin(reason string) error {
 	return consumer.ErrNotRunning
 }
 
-func (g *group) Pause(partitions map[string][]int32)  { g.pause(in(partitions)) }
-func (g *group) Resume(partitions map[string][]int32) { g.resume(in(partitions)) }
-func (g *group) PauseAll()                            { g.pause(all) }
-func (g *group) ResumeAll()                           { g.resume(all) }
-
-func (g *group) pause(matches func(strategy.TopicPartition) bool) {
+func (g *group) Pause(partitions map[string][]int32) {
 	if m := g.latest.Load(); m != nil {
-		m.sessions.Pause(matches)
+		m.sessions.PauseAdded(in(partitions))
+		m.sessions.Pause(in(partitions))
 	}
 }
+
+func (g *group) PauseAll() {
+	if m := g.latest.Load(); m != nil {
+		m.sessions.Pause(all)
+	}
+}
+
+func (g *group) Resume(partitions map[string][]int32) { g.resume(in(partitions)) }
+func (g *group) ResumeAll()                           { g.resume(all) }
 
 func (g *group) resume(matches func(strategy.TopicPartition) bool) {
 	if m := g.latest.Load(); m != nil {

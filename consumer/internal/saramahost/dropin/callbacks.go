@@ -45,6 +45,9 @@ func (a *application) Assigned(ctx context.Context, assigned *callbacks.Assignme
 		TopicIDs: assigned.TopicIDs, ClusterID: assigned.ClusterID, ListOffsetsFunc: assigned.ListOffsetsFunc,
 	}
 
+	a.sessions.setAdding(assigned.Added)
+	defer a.sessions.setAdding(nil)
+
 	a.failed = true // stays true if OnAssign panics
 	err := a.Callbacks.Assigned(ctx, own)
 	a.starts = own.End()

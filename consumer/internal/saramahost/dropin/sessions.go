@@ -37,6 +37,7 @@ import (
 
 	"github.com/IBM/sarama"
 
+	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer/internal/partition"
 	"github.com/assignkit/assignkit/consumer/internal/saramahost/resume"
 	"github.com/assignkit/assignkit/internal/loglimit"
@@ -95,6 +96,7 @@ type Sessions struct {
 	id      Identity      // for the next session
 	session *groupSession // nil between sessions
 	feeds   map[strategy.TopicPartition]*feed
+	adding  []strategy.TopicPartitions // those of a running OnAssign
 	// assignedFor holds the topics of the last rebalance. After a change of
 	// topics, the next session waits until they match, or until resubscribeBy.
 	assignedFor   []string
@@ -200,6 +202,23 @@ func (s *Sessions) Pause(matches func(strategy.TopicPartition) bool) {
 			s.applyPauseLocked(f)
 		}
 	}
+}
+
+// PauseAdded pauses the matching partitions for which OnAssign is running.
+func (s *Sessions) PauseAdded(matches func(strategy.TopicPartition) bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for p := range callbacks.Each(s.adding) {
+		if matches(p) {
+			s.opts.Group.paused.Store(p, true)
+		}
+	}
+}
+
+func (s *Sessions) setAdding(parts []strategy.TopicPartitions) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.adding = parts
 }
 
 // Resume resumes the matching partitions.
