@@ -3,6 +3,7 @@ package saramawrap
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"slices"
 	"sync/atomic"
 
@@ -21,7 +22,23 @@ func newClient(addrs []string, config *sarama.Config) (sarama.Client, error) {
 	own := withOwnMetrics(config)
 	own.Metadata.Full = false                   // or NewClient would connect at once
 	own.Metadata.AllowAutoTopicCreation = false // a deleted topic must not come back
-	return sarama.NewClient(addrs, own)
+	return connectClient(addrs, own)
+}
+
+// connectClient is [sarama.NewClient], which may change config. Sarama checks
+// config before that change, and afterwards only finds no broker available.
+func connectClient(addrs []string, config *sarama.Config) (sarama.Client, error) {
+	version := config.Version
+	client, err := sarama.NewClient(addrs, config)
+	if config.Version == version || config.Validate() == nil {
+		return client, err
+	}
+
+	if err == nil {
+		_ = client.Close() // its error would hide the cause
+	}
+	return nil, fmt.Errorf("saramawrap: Sarama lowers Version to %v for Azure Event Hubs, so remove the settings "+
+		"that need more, and use an eager strategy: %w", config.Version, config.Validate())
 }
 
 // A cluster implements [host.Cluster], by which the leader measures lag and
@@ -101,7 +118,7 @@ func (c *cluster) ListOffsets(
 			return listing{}, err
 		}
 
-		l := listing{host.Offsets{}, host.Failures{}}
+		l := newListing()
 		byTimestamp := map[int64][]strategy.TopicPartition{}
 		for p, timestamp := range timestamps {
 			byTimestamp[timestamp] = append(byTimestamp[timestamp], p)

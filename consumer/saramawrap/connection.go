@@ -24,7 +24,6 @@ type connection struct {
 
 	config  *sarama.Config
 	metrics *sharedMetrics
-	paused  atomic.Pointer[time.Time] // when Consume has returned; nil while it runs
 
 	mu      sync.Mutex
 	current *sarama.Broker
@@ -32,6 +31,8 @@ type connection struct {
 	// use it until a response tells them of the new coordinator.
 	retired *sarama.Broker
 	closed  bool
+	users   int  // the running calls of Consume and Close
+	idle    bool // there has been none for idleTime
 }
 
 // sharedMetrics is the client's registry. Closing a connection would unregister
@@ -80,16 +81,44 @@ func (c *connection) replaceLocked(next *sarama.Broker) {
 // closeSoon does not wait, because Close waits for a request that hangs.
 func closeSoon(broker *sarama.Broker) { go func() { _ = broker.Close() }() }
 
-// use precedes a call of Consume, and done follows it. After a pause between two
-// calls, use gives the connection up. A broker or a proxy may have closed it
-// meanwhile, and Sarama does not repeat a join that fails.
+// idleTime is how long the connection outlasts a call of Consume.
+const idleTime = 100 * time.Millisecond
+
+// use precedes a call of Consume or Close, and done follows it.
 func (c *connection) use() (done func()) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if paused := c.paused.Swap(nil); paused != nil && time.Since(*paused) > 100*time.Millisecond {
-		c.replaceLocked(nil)
+	if c.idle { // Rejoin may have opened the connection since
+		c.dropLocked()
 	}
-	return func() { c.paused.Store(new(time.Now())) }
+	c.idle = false
+	c.users++
+
+	return func() {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		c.users--
+		time.AfterFunc(idleTime, c.dropIfIdle)
+	}
+}
+
+// dropIfIdle gives the connection up between two calls of Consume. A broker or a
+// proxy may close it meanwhile, and Sarama does not repeat a join that fails.
+// The program may also close only its client, which does not know the
+// connection.
+func (c *connection) dropIfIdle() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.idle = c.users == 0
+	if c.idle {
+		c.dropLocked()
+	}
+}
+
+// dropLocked closes both the current and the retired connection.
+func (c *connection) dropLocked() {
+	c.replaceLocked(nil)
+	c.replaceLocked(nil)
 }
 
 // close closes the connection for good. withClient says that the client closes too.
@@ -98,8 +127,7 @@ func (c *connection) close(withClient bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.closed = true
-	c.replaceLocked(nil)
-	c.replaceLocked(nil)
+	c.dropLocked()
 }
 
 // connect returns a connection for one request to the coordinator. During a

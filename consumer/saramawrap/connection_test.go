@@ -1,6 +1,7 @@
 package saramawrap_test
 
 import (
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -111,4 +112,44 @@ func TestConnectionThatClosesBetweenSessionsCostsNoError(t *testing.T) {
 	a.interrupt(nil)
 
 	a.expectLog("assign orders-0", "setup", "cleanup", "revoke orders-0", "assign orders-0", "setup")
+}
+
+func TestClosingOnlyTheClientLeavesNoConnection(t *testing.T) {
+	r := newRig(t, 1, 1)
+	client, err := sarama.NewClient(r.addrs, r.config())
+	r.must(err)
+	open := func([]string, string, *sarama.Config) (sarama.ConsumerGroup, error) {
+		return saramawrap.Options{}.NewConsumerGroupFromClient(r.name, client)
+	}
+	a := r.start("a", setup{unwatched: true, once: true, open: open})
+	a.WaitRecords(1)
+	own := saramawrap.CoordinatorOf(a.group)
+
+	a.interrupt(nil)
+	r.must(a.Result())
+	r.must(client.Close())
+
+	embeddedtest.Eventually(t, "the group's connection closes", func() bool {
+		connected, _ := own.Connected()
+		return !connected
+	})
+}
+
+func TestCooperativeGroupOnEventHubsIsRefusedWithTheCause(t *testing.T) {
+	r := newRig(t, 1, 0)
+	config := r.config()
+	addrs := embeddedtest.AsEventHubs(config, r.addrs[0])
+	eager, err := saramawrap.Options{}.NewConsumerGroup(addrs, r.name, config)
+	r.must(err)
+	r.must(eager.Close())
+	cooperatively(setup{}).adjust(config)
+
+	_, created := saramawrap.Options{}.NewConsumerGroup(addrs, r.name, config)
+	_, attached := saramawrap.Options{}.Attach(addrs, r.name, config)
+
+	for _, err := range []error{created, attached} {
+		if err == nil || !strings.Contains(err.Error(), "Event Hubs") || !strings.Contains(err.Error(), "eager") {
+			t.Errorf("got %v, want an error that names Event Hubs and the fix", err)
+		}
+	}
 }

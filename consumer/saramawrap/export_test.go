@@ -14,7 +14,7 @@ func SetFailover(wrapped sarama.ConsumerGroup, d time.Duration) { wrapped.(*grou
 
 // StartRelay returns the claim that a member with signals gives its handler.
 func StartRelay(ctx context.Context, claim sarama.ConsumerGroupClaim) sarama.ConsumerGroupClaim {
-	return startRelay(ctx, claim)
+	return startRelay(ctx, claim, nil)
 }
 
 // OpenClaimEarly gives a running session a claim, as a Sarama would that calls

@@ -365,6 +365,61 @@ func TestShutdownAfterAFailedSyncIsNoLoss(t *testing.T) {
 	a.expectLog("assign orders-0", "setup", "cleanup", "revoke orders-0")
 }
 
+// The member joins generation 2, which gets no assignment. The coordinator then
+// dies, and its successor knows only generation 1.
+func TestFailedSyncAndANewCoordinatorAreNoLoss(t *testing.T) {
+	s := newSeating(t, "a", 0)
+	var syncs atomic.Int32
+	var replaced atomic.Bool
+	a := s.join("a", through(setup{once: true}, func(x *faultnet.Exchange) {
+		switch request := x.Request.(type) {
+		case *kmsg.SyncGroupRequest:
+			if syncs.Add(1) > 1 {
+				x.Forward()
+				x.Refuse(kerr.RebalanceInProgress.Code)
+			}
+		case *kmsg.JoinGroupRequest:
+			if syncs.Load() > 1 {
+				replaced.Store(true)
+				x.Close()
+			}
+		case *kmsg.HeartbeatRequest:
+			if replaced.Load() && request.Generation == 1 {
+				x.Response = request.ResponseKind()
+			} else if replaced.Load() {
+				x.Refuse(kerr.IllegalGeneration.Code)
+			}
+		}
+	}))
+
+	s.must(a.rejoin())
+
+	a.expectLog("assign orders-0", "setup", "cleanup", "revoke orders-0")
+}
+
+func TestMemberWhoseRevokedClaimHangsLeaves(t *testing.T) {
+	asDynamicAndStatic(t, func(t *testing.T, instance string) {
+		s := newSeating(t, "aa", 0)
+		stuck := s.newGate()
+		a := s.join("a", setup{
+			handle: func(session, message) { stuck.pass() },
+			adjust: func(c *sarama.Config) {
+				c.Consumer.Group.Rebalance.Timeout = 2 * time.Second
+				c.Consumer.Group.InstanceId = instance
+			},
+		})
+		b := s.join("b", setup{})
+		embeddedtest.Produce(t, s.cluster, s.name, 1, 1)
+		<-stuck.reached
+
+		s.change("bb", b)
+
+		b.awaitRecord("orders-1@0")
+		stuck.open()
+		a.waitFor("lost(expired)")
+	})
+}
+
 func TestSaramasStrategyLearnsTheGenerationOfAFailedSync(t *testing.T) {
 	r := newRig(t, 1, 0)
 	var syncs atomic.Int32

@@ -2,6 +2,7 @@ package saramawrap
 
 import (
 	"context"
+	"maps"
 	"slices"
 
 	"github.com/assignkit/assignkit/callbacks"
@@ -26,7 +27,7 @@ func (s *hostedSession) findAdded(topics []string, parts []strategy.TopicPartiti
 	ctx, cancel := context.WithTimeout(m.open, checkTimeout)
 	defer cancel()
 
-	s.added = nil
+	s.added = map[strategy.TopicPartition]int64{}
 	s.resuming.noteRecords()
 	claims := s.raw.Claims()
 	for _, topic := range topics {
@@ -44,7 +45,7 @@ func (s *hostedSession) findAdded(topics []string, parts []strategy.TopicPartiti
 	for p := range callbacks.Each(parts) {
 		switch appeared := m.growth.Appeared(p, &m.evidence); {
 		case appeared && m.evidence.AutoCommit && m.evidence.Resumes(p.Topic):
-			s.added = append(s.added, p)
+			s.added[p] = 0
 		case appeared, p.Partition > 0 && !m.committedOnce[p]:
 			open = append(open, p)
 		}
@@ -82,9 +83,20 @@ func (s *hostedSession) checkAdded(ctx context.Context, parts []strategy.TopicPa
 		return
 	}
 
-	lowest := map[string]int32{} // each topic's lowest partition with a commit
 	for p := range found {
 		m.committedOnce[p] = true
+	}
+	maps.Copy(s.added, s.selectAdded(parts, found))
+}
+
+// selectAdded returns those of the partitions that are added, with their first
+// offsets. found has the group's offsets in their topics.
+func (s *hostedSession) selectAdded(
+	parts []strategy.TopicPartition, found map[strategy.TopicPartition]callbacks.Offset,
+) map[strategy.TopicPartition]int64 {
+	m := s.member
+	lowest := map[string]int32{} // each topic's lowest partition with a commit
+	for p := range found {
 		if !resume.Predates(s.raw.GenerationID(), slices.Contains(s.raw.Claims()[p.Topic], p.Partition)) {
 			continue
 		}
@@ -93,6 +105,7 @@ func (s *hostedSession) checkAdded(ctx context.Context, parts []strategy.TopicPa
 		}
 	}
 
+	added := map[strategy.TopicPartition]int64{}
 	var unseen []strategy.TopicPartition
 	for _, p := range parts {
 		_, committed := found[p]
@@ -100,26 +113,27 @@ func (s *hostedSession) checkAdded(ctx context.Context, parts []strategy.TopicPa
 		switch first, ok := lowest[p.Topic]; {
 		case committed:
 		case appeared && (!s.setupCalled || m.evidence.Resumes(p.Topic)):
-			s.added = append(s.added, p)
+			added[p] = 0
 		case appeared, ok && first < p.Partition:
 			// A cooperative session may have outlasted the topic's growth by
 			// days, and this program may want only new records.
 			unseen = append(unseen, p)
 		}
 	}
-	s.added = append(s.added, resume.Young(ctx, unseen, m.brokers.listOffsets, m.log)...)
+	maps.Copy(added, resume.Guess(m.open, unseen, found, m.brokers.search, m.log))
+	return added
 }
 
 // startAdded makes the claims of added partitions begin at their first record,
 // unless OnAssign or Setup has chosen an offset. It follows the handler's
 // Setup.
 func (s *hostedSession) startAdded() {
-	for _, p := range s.added {
+	for p, first := range s.added {
 		switch {
 		case s.resuming.isMoved(p):
 		case s.member.evidence.AutoCommit && s.member.evidence.Resumes(p.Topic):
 			// A mark moves only forward, so it leaves any commit as it is.
-			s.resuming.startAt(p, callbacks.Offset{})
+			s.resuming.startAt(p, callbacks.Offset{Offset: first})
 		default:
 			// Sarama would commit a mark. A program that wants only new records
 			// would then read the whole partition after each restart. Without

@@ -34,22 +34,23 @@ const (
 	leastRelayed = 2
 )
 
-// handle runs the handler's ConsumeClaim. ctx ends with the claim. A relay costs
-// time for each record, so the handler gets Sarama's own claim unless an assignor
-// uses signals, or a cooperative group has callbacks.
+// handle runs the handler's ConsumeClaim. ctx ends with the claim. Unless resumed
+// is nil, the handler gets no record until that channel is closed. A relay costs
+// time for each record, so the handler gets Sarama's own claim unless it is
+// paused, an assignor uses signals, or a cooperative group has callbacks.
 func (all *assignors) handle(
 	ctx context.Context, handler sarama.ConsumerGroupHandler, session sarama.ConsumerGroupSession,
-	claim sarama.ConsumerGroupClaim,
+	claim sarama.ConsumerGroupClaim, resumed <-chan struct{},
 ) error {
 	usesSignals := func(s *balance.Strategy) bool { return len(s.Host.Signals(nil)) > 0 }
-	if !all.relays && !slices.ContainsFunc(all.list, usesSignals) {
+	if resumed == nil && !all.relays && !slices.ContainsFunc(all.list, usesSignals) {
 		return handler.ConsumeClaim(session, claim)
 	}
 
 	// The handler may return by itself, which must stop the relay too.
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	return handler.ConsumeClaim(session, startRelay(ctx, claim))
+	return handler.ConsumeClaim(session, startRelay(ctx, claim, resumed))
 }
 
 // A relay is a claim that passes on the records of Sarama's claim, until ctx
@@ -66,7 +67,7 @@ type relay struct {
 	waited time.Duration // for the handler, in this window
 }
 
-func startRelay(ctx context.Context, claim sarama.ConsumerGroupClaim) *relay {
+func startRelay(ctx context.Context, claim sarama.ConsumerGroupClaim, resumed <-chan struct{}) *relay {
 	r := &relay{
 		ConsumerGroupClaim: claim, ctx: ctx, limit: leastRelayed,
 		messages: make(chan *sarama.ConsumerMessage, max(leastRelayed, cap(claim.Messages()))),
@@ -78,6 +79,13 @@ func startRelay(ctx context.Context, claim sarama.ConsumerGroupClaim) *relay {
 	}
 	go func() {
 		defer close(r.messages)
+		if resumed != nil {
+			select {
+			case <-resumed:
+			case <-ctx.Done():
+			}
+		}
+
 		for m := range claim.Messages() {
 			if !r.pass(m) {
 				return

@@ -11,6 +11,7 @@ import (
 
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/internal/group/protocol"
+	"github.com/assignkit/assignkit/internal/group/rejoin"
 	"github.com/assignkit/assignkit/internal/guard"
 	"github.com/assignkit/assignkit/internal/partitionlist"
 	"github.com/assignkit/assignkit/internal/wait"
@@ -55,6 +56,67 @@ func (b brokers) isRoundDue(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, b.client.Config().Consumer.Group.Session.Timeout/10)
 	defer cancel()
 
+	group, err := b.describeRound(ctx)
+	return err == nil && (group.state == "PreparingRebalance" || group.withholds())
+}
+
+// checkOwners requests a rebalance if a static member of a cooperative group has
+// restarted between two rounds. Only its join would have started the second
+// round, and Kafka does not rebalance for a static member that returns. So its
+// revoked partitions would stay unread. A member looks only once, because a
+// policy may leave partitions unread on purpose.
+func (m *member) checkOwners(session sarama.ConsumerGroupSession, request func(rejoin.Cause, string)) {
+	if m.brokers.instanceID() == nil || m.ownersChecked.Load() {
+		return
+	}
+
+	ctx, cancel := context.WithTimeout(session.Context(), m.sessionTimeout())
+	defer cancel()
+	forgotten, err := guard.Await(ctx, func() (bool, error) { return m.brokers.isRoundForgotten(ctx, session.MemberID()) })
+	if err != nil && session.Context().Err() == nil {
+		m.log.Warn("checking for partitions without an owner failed", "error", err)
+	}
+	m.ownersChecked.Store(err == nil)
+	if forgotten {
+		request(rejoin.Asked, "partitions have no owner")
+	}
+}
+
+// isRoundForgotten reports whether a partition of a member's topics has no
+// owner, although no round is due.
+func (b brokers) isRoundForgotten(ctx context.Context, id string) (bool, error) {
+	group, err := b.describeRound(ctx)
+	i := slices.IndexFunc(group.members, func(m strategy.Member) bool { return m.ID == id })
+	if err != nil || i < 0 || group.state != "Stable" || group.withholds() {
+		return false, err
+	}
+
+	all := map[string][]int32{}
+	for _, topic := range group.members[i].Topics {
+		all[topic], err = b.client.Partitions(topic)
+		if err != nil {
+			return false, err
+		}
+	}
+	return !partitionlist.ContainsAll(group.assigned, partitionlist.FromMap(all)), nil
+}
+
+// A round is the group's latest round, as the coordinator describes it.
+type round struct {
+	state    string
+	members  []strategy.Member
+	assigned []strategy.TopicPartitions // to any member
+}
+
+// withholds reports whether a member has joined with a partition that the
+// leader has given to nobody.
+func (r round) withholds() bool {
+	return slices.ContainsFunc(r.members, func(m strategy.Member) bool {
+		return !partitionlist.ContainsAll(r.assigned, m.Owned)
+	})
+}
+
+func (b brokers) describeRound(ctx context.Context) (round, error) {
 	// Heartbeats must not wait behind the description of a large group.
 	group, err := guard.Await(ctx, func() (*sarama.GroupDescription, error) {
 		coordinator, done, err := b.dial("")
@@ -65,17 +127,15 @@ func (b brokers) isRoundDue(ctx context.Context) bool {
 		return b.describe(coordinator)
 	})
 	if err != nil {
-		return false
+		return round{}, err
 	}
 
 	var members []protocol.JoinMember
-	for _, m := range group.Members {
-		members = append(members, protocol.JoinMember{Metadata: m.MemberMetadata, Assignment: m.MemberAssignment})
+	for id, m := range group.Members {
+		members = append(members, protocol.JoinMember{ID: id, Metadata: m.MemberMetadata, Assignment: m.MemberAssignment})
 	}
 	join := protocol.DecodeRawJoin(group.Protocol, members)
-	assigned := partitionlist.Union(nil, partitionlist.Flatten(join.Assigned))
-	hasLost := func(m strategy.Member) bool { return !partitionlist.ContainsAll(assigned, m.Owned) }
-	return group.State == "PreparingRebalance" || slices.ContainsFunc(join.Members, hasLost)
+	return round{group.State, join.Members, partitionlist.Union(nil, partitionlist.Flatten(join.Assigned))}, nil
 }
 
 // sendGuest starts a round for a member that must keep its session. Sarama has no

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/internal/group/protocol"
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 	"github.com/assignkit/assignkit/internal/testkit/faultnet"
 )
@@ -194,5 +195,123 @@ func TestForgottenRoundIsStartedAgain(t *testing.T) {
 	a.expectSteps("setup")
 	if got := joins.Load(); got != 4 {
 		t.Errorf("guests have sent %d joins, want two of each of two", got)
+	}
+}
+
+func isGuest(x *faultnet.Exchange) bool {
+	return x.ClientID == protocol.GuestClientID && x.Request.Key() == kmsg.JoinGroup.Int16()
+}
+
+func TestGuestIsTriedAgain(t *testing.T) {
+	for name, fault := range map[string]func(*faultnet.Exchange){
+		"the coordinator has moved": func(x *faultnet.Exchange) { x.Refuse(kerr.NotCoordinator.Code) },
+		"the connection is closed":  (*faultnet.Exchange).Close,
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := newRig(t, 2, 0)
+			var failed atomic.Bool
+			a := r.start("a", through(cooperatively(with(cooperativeSticky)), func(x *faultnet.Exchange) {
+				if isGuest(x) && !failed.Swap(true) {
+					fault(x)
+				}
+			}))
+			_, before := r.settle(a)
+
+			r.must(a.rejoin())
+
+			r.awaitGeneration(before+1, a)
+			a.expectSteps("setup")
+		})
+	}
+}
+
+// The member hears of the round only when the test lets it. Meanwhile it gets a
+// request at each of its heartbeats.
+func TestOneGuestServesAllRequestsOfAGeneration(t *testing.T) {
+	r := newRig(t, 2, 0)
+	var joins, beats atomic.Int32
+	var member atomic.Pointer[app]
+	a := r.start("a", through(cooperatively(with(cooperativeSticky)), func(x *faultnet.Exchange) {
+		if isGuest(x) {
+			joins.Add(1)
+		}
+		beat, ok := x.Request.(*kmsg.HeartbeatRequest)
+		if ok && beat.Version > 0 && member.Load() != nil && beats.Add(1) <= 20 {
+			x.Response = beat.ResponseKind()
+			r.must(member.Load().rejoin())
+		}
+	}))
+	_, before := r.settle(a)
+
+	member.Store(a)
+
+	r.awaitGeneration(before+1, a)
+	if got := joins.Load(); got != 2 {
+		t.Errorf("guests have sent %d joins, want the two of one guest", got)
+	}
+}
+
+// Member b revokes a partition for c, and stops before it has joined again.
+func TestStaticMemberThatRestartsBetweenTheRoundsStartsTheSecond(t *testing.T) {
+	for name, test := range map[string]struct{ leader, follower setup }{
+		"Sarama leads":  {leader: setup{open: sarama.NewConsumerGroup}},
+		"an assignor":   {leader: with(cooperativeSticky), follower: with(cooperativeSticky)},
+		"an attachment": {leader: with(cooperativeSticky), follower: attached(with(cooperativeSticky))},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := newRig(t, 2, 0)
+			leader := cooperatively(test.leader)
+			leader.topic = "other"
+			r.must(r.cluster.Fake().CreateTopic(leader.topic, 1, nil))
+			r.start("a", leader).waitFor("setup")
+			follower := adjusted(cooperatively(test.follower), func(c *sarama.Config) { c.Consumer.Group.InstanceId = "b" })
+			var revoked atomic.Bool
+			b := r.start("b", through(follower, func(x *faultnet.Exchange) { stopAfterRevoking(x, &revoked) }))
+			r.settle(b)
+			c := r.start("c", cooperatively(test.follower))
+			b.waitFor("error")
+			b.stop()
+
+			b = r.start("b", follower)
+
+			r.settle(b, c)
+		})
+	}
+}
+
+// stopAfterRevoking refuses the join that follows an assignment of one partition.
+func stopAfterRevoking(x *faultnet.Exchange, revoked *atomic.Bool) {
+	switch kmsg.Key(x.Request.Key()) {
+	case kmsg.SyncGroup:
+		var assigned kmsg.ConsumerMemberAssignment
+		err := assigned.ReadFrom(x.Forward().(*kmsg.SyncGroupResponse).MemberAssignment)
+		revoked.Store(err == nil && len(assigned.Topics) == 1 && len(assigned.Topics[0].Partitions) == 1)
+	case kmsg.JoinGroup:
+		if revoked.Load() {
+			x.Refuse(kerr.GroupAuthorizationFailed.Code)
+		}
+	}
+}
+
+// Only the first of the follower's sessions may start a round.
+func TestPartitionThatIsUnreadOnPurposeCausesNoLoop(t *testing.T) {
+	s := newSeating(t, "ab-", 0)
+	a := s.join("a", setup{})
+	var guests atomic.Int32
+	b := s.join("b", through(static(setup{}, "b"), func(x *faultnet.Exchange) {
+		if isGuest(x) && x.Request.(*kmsg.JoinGroupRequest).MemberID == "" {
+			guests.Add(1)
+		}
+	}))
+	embeddedtest.Eventually(t, "b has sent a guest", func() bool { return guests.Load() == 1 })
+
+	for sessions := 2; sessions <= 5; sessions++ {
+		s.await(assignment{"a": {0}, "b": {1}}, a, b)
+		b.interrupt(nil)
+		b.Wait("a new session", func() bool { return strings.Count(strings.Join(b.Log, " "), "setup") == sessions })
+	}
+
+	if got := guests.Load(); got != 1 {
+		t.Errorf("got %d guests, want 1", got)
 	}
 }

@@ -304,3 +304,29 @@ func BenchmarkMarkMessage(b *testing.B) {
 		})
 	}
 }
+
+// Without the pause, each call of Consume would load and save all states.
+func TestFailedHandlerIsLoggedAndPausesTheLoop(t *testing.T) {
+	inBothWays(t, 1, func(r *rig) {
+		var failures atomic.Int32
+		var pause *time.Timer
+		s := setup{claim: func() error {
+			if pause != nil && pause.Stop() {
+				r.Error("the next session began within a second, want a pause")
+			}
+			pause = time.AfterFunc(900*time.Millisecond, func() {})
+			if failures.Add(1) > 2 {
+				return nil
+			}
+			return errStore
+		}}
+
+		a := r.start("a", s)
+
+		embeddedtest.Eventually(r, "the third session", func() bool { return failures.Load() == 3 })
+		a.expectNoErrors()
+		if got := a.logs.Count(errStore.Error()); got != 2 {
+			r.Errorf("the log has the handler's error %d times, want 2", got)
+		}
+	})
+}

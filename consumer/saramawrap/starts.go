@@ -11,7 +11,9 @@ import (
 	"github.com/IBM/sarama"
 
 	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/internal/guard"
 	"github.com/assignkit/assignkit/internal/kafka/transport"
+	"github.com/assignkit/assignkit/internal/task"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -39,11 +41,22 @@ func (o *ownership) applyStarts(
 		}
 	}
 
-	offsets := map[strategy.TopicPartition]int64{}
+	// Within a session, lookups that queue together wait for the same idle fetch.
+	var finding []*task.Task[map[strategy.TopicPartition]int64]
 	for start, partitions := range lookups {
-		if err := o.findStarts(ctx, partitions, start, offsets); err != nil {
-			return nil, err
-		}
+		finding = append(finding, task.Start(guard.ErrExited, func() (map[strategy.TopicPartition]int64, error) {
+			return o.findStarts(ctx, partitions, start)
+		}))
+	}
+	offsets := map[strategy.TopicPartition]int64{}
+	var failure error
+	for _, found := range finding {
+		found.Wait(nil)
+		maps.Copy(offsets, found.Value)
+		failure = cmp.Or(failure, found.Err)
+	}
+	if failure != nil {
+		return nil, failure
 	}
 
 	// An offset that was given as a number may be before the log. An offset
@@ -79,21 +92,26 @@ func (o *ownership) moveMarks(
 		moved = true
 	}
 
-	// Sarama's next automatic commit could come after a transaction's, and undo
-	// that.
-	if moved && o.config.Consumer.Offsets.AutoCommit.Enable {
-		commitWithin(o.session, o.config.Consumer.Group.Session.Timeout/10)
+	if moved {
+		o.commitMoves()
 	}
 	return starts
 }
 
-// findStarts looks up the offsets that start stands for, such as the log's end,
-// and adds them to found. It waits for missing leaders until the session ends,
-// the member closes or ctx's deadline passes.
+// commitMoves commits the marks that the wrapper has moved. Sarama's next
+// automatic commit could come after a transaction's, and undo that.
+func (o *ownership) commitMoves() {
+	if o.config.Consumer.Offsets.AutoCommit.Enable {
+		commitWithin(o.session, o.config.Consumer.Group.Session.Timeout/10)
+	}
+}
+
+// findStarts looks up the offsets that start stands for, such as the log's end.
+// It waits for missing leaders until the session ends, the member closes or
+// ctx's deadline passes.
 func (o *ownership) findStarts(
 	ctx context.Context, partitions []strategy.TopicPartition, start callbacks.Start,
-	found map[strategy.TopicPartition]int64,
-) error {
+) (map[strategy.TopicPartition]int64, error) {
 	live, stop := o.untilClosed(o.session.Context())
 	defer stop()
 	deadline, _ := ctx.Deadline()
@@ -102,7 +120,8 @@ func (o *ownership) findStarts(
 
 	// Lasts reports an error that no retry mends, such as a missing ACL.
 	retriable := func(err error) bool { return !transport.Lasts(err) && !errors.Is(err, sarama.ErrClosedClient) }
-	return o.retryWhile(live, "looking up start offsets", retriable, func(ctx context.Context) error {
+	found := map[strategy.TopicPartition]int64{}
+	err := o.retryWhile(live, "looking up start offsets", retriable, func(ctx context.Context) error {
 		// retryWhile gives its first attempt a context without the deadline.
 		ctx, cancel := context.WithDeadline(ctx, deadline)
 		defer cancel()
@@ -117,6 +136,7 @@ func (o *ownership) findStarts(
 		})
 		return err
 	})
+	return found, err
 }
 
 // checkTimeout limits how long a slow leader holds up the other partitions.
@@ -170,7 +190,9 @@ func (o *ownership) listLogStarts(
 
 	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()
-	return o.brokers.listOnce(ctx, led, earliest)
+	l := newListing()
+	o.brokers.lookUp(ctx, led, earliest, l)
+	return l.result()
 }
 
 // refreshLeaders refreshes the metadata of an [Attachment]'s client, which no
@@ -201,6 +223,30 @@ func (m *member) raise(p strategy.TopicPartition, start, logStart int64) int64 {
 			"topic", p.Topic, "partition", p.Partition, "start", start, "offset", logStart)
 	}
 	return max(start, logStart)
+}
+
+// followClaim moves a mark that is beyond the log to where its claim has begun.
+// Sarama has replaced that offset by Offsets.Initial, but would keep it as the
+// commit, and ignore all marks below it. A mark that Setup has set stays.
+func (o *ownership) followClaim(claim sarama.ConsumerGroupClaim) {
+	p := partitionOf(claim)
+	m := o.marks.marks.at(p)
+	start := m.next.Load()
+	if claim.InitialOffset() >= 0 || start != m.start.Load() || start <= claim.HighWaterMarkOffset() {
+		return
+	}
+
+	// An attachment knows no oldest offset. 0 has the same effect under
+	// OffsetOldest.
+	log := o.lookups.of(p)
+	began := log.start
+	if claim.InitialOffset() == sarama.OffsetNewest {
+		began = log.end
+	}
+	o.log.Warn("the start offset is beyond the end of the log; reading from Offsets.Initial",
+		"topic", p.Topic, "partition", p.Partition, "start", start, "offset", began)
+	o.marks.moveTo(p, callbacks.Offset{Offset: began})
+	o.commitMoves()
 }
 
 // An uncheckedStart is a start offset from OnAssign that may be before the log,

@@ -418,3 +418,28 @@ func TestClaimsThatStayAtTheEnd(t *testing.T) {
 		})
 	}
 }
+
+// A restart must neither skip the next record, nor stay at the start offset.
+func TestStartBeyondTheLogIsReportedAndNotKept(t *testing.T) {
+	for initial, want := range map[int64]int64{sarama.OffsetOldest: 0, sarama.OffsetNewest: 3} {
+		t.Run(fmt.Sprint("Initial ", initial), func(t *testing.T) {
+			inBothWays(t, 1, func(r *rig) {
+				embeddedtest.Produce(r.T, r.cluster, r.name, 0, 3)
+				opened := r.newGate()
+				s := adjusted(startingAt(100), func(c *sarama.Config) { c.Consumer.Offsets.Initial = initial })
+				s.claim = func() error {
+					opened.pass()
+					return nil
+				}
+
+				a := r.start("a", s)
+				<-opened.reached
+
+				r.expectCommits(want)
+				if got := a.logs.Count("beyond the end of the log"); got != 1 {
+					r.Errorf("got %d warnings, want 1", got)
+				}
+			})
+		})
+	}
+}

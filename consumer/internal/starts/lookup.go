@@ -52,7 +52,8 @@ type lookup struct {
 	at          strategy.TopicPartition
 	topic       *topic
 	timestamp   int64
-	leaderEpoch int32 // the epoch that the leader must have; -1 for any
+	leaderEpoch int32     // the epoch that the leader must have; -1 for any
+	written     time.Time // of the record that a search by time has found; else zero
 	err         error
 }
 
@@ -192,6 +193,8 @@ func (t *Tracker) askLeader(ctx context.Context, addr string, lookups []*lookup,
 		lookup.err = cmp.Or(ends[i].Err, start.Err)
 		if start.Offset < 0 { // no record is as new as the timestamp
 			start = ends[i]
+		} else if lookup.timestamp >= 0 {
+			lookup.written = time.UnixMilli(start.Timestamp)
 		}
 		lookup.offset = start.Offset
 		lookup.epoch = start.LeaderEpoch
@@ -215,18 +218,28 @@ const (
 func (t *Tracker) ListOffsets(
 	ctx context.Context, parts []strategy.TopicPartition, at callbacks.Start,
 ) (map[strategy.TopicPartition]int64, error) {
+	found := map[strategy.TopicPartition]int64{}
+	err := t.List(ctx, parts, at, func(p strategy.TopicPartition, offset int64, _ time.Time) { found[p] = offset })
+	return found, err
+}
+
+// List is like ListOffsets, but calls found for each offset. If a search by time
+// has found a record, written is that record's timestamp, and otherwise zero.
+func (t *Tracker) List(
+	ctx context.Context, parts []strategy.TopicPartition, at callbacks.Start,
+	found func(p strategy.TopicPartition, offset int64, written time.Time),
+) error {
 	lookups := map[strategy.TopicPartition]*lookup{}
 	for _, p := range parts {
 		lookups[p] = &lookup{at: p, timestamp: fetch.Timestamp(at), err: sarama.ErrLeaderNotAvailable}
 	}
 	t.askRepeatedly(ctx, lookups, slices.Clone(parts))
 
-	found := map[strategy.TopicPartition]int64{}
 	var errs []error
 	for _, p := range parts {
 		err := lookups[p].err
 		if err == nil {
-			found[p] = lookups[p].offset
+			found(p, lookups[p].offset, lookups[p].written)
 			continue
 		}
 		// Keep both: why the retries ended, and why they were needed.
@@ -235,7 +248,7 @@ func (t *Tracker) ListOffsets(
 		}
 		errs = append(errs, &callbacks.PartitionError{Op: "list the offset of", Partition: p, Err: err})
 	}
-	return found, errors.Join(errs...)
+	return errors.Join(errs...)
 }
 
 // askRepeatedly is like askLeaders, but follows leaders that have moved.

@@ -3,12 +3,14 @@ package starts
 import (
 	"context"
 	"errors"
+	"maps"
 	"strconv"
 	"strings"
 	"time"
 
 	"github.com/IBM/sarama"
 
+	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer/internal/commitguard"
 	"github.com/assignkit/assignkit/consumer/internal/groupclient"
 	"github.com/assignkit/assignkit/internal/group/wire"
@@ -118,6 +120,10 @@ func (t *Tracker) fetchPartitions(ctx context.Context, parts []strategy.TopicPar
 func (t *topic) note(
 	tp strategy.TopicPartitions, result fetched, stored func(strategy.TopicPartition),
 ) (answered bool) {
+	offsets := map[strategy.TopicPartition]callbacks.Offset{}
+	maps.Copy(offsets, t.lastFetched)
+	t.lastFetched = offsets
+
 	for _, number := range tp.Partitions {
 		part := strategy.TopicPartition{Topic: tp.Topic, Partition: number}
 		if why := result.refused[part]; why != nil {
@@ -131,6 +137,9 @@ func (t *topic) note(
 
 		// A tag marks a stored start, as opposed to the application's progress.
 		offset, found := result.offsets[part]
+		if found && offset.Offset >= 0 {
+			offsets[part] = callbacks.Offset{Offset: offset.Offset}
+		}
 		firstAdded, tagged := parseTag(offset.Metadata)
 		if tagged {
 			t.offsets = max(t.offsets, tags)
@@ -194,15 +203,20 @@ func (t *Tracker) Resumes(name string) {
 
 // FollowsOffset reports whether the group is known to have an offset for a lower
 // partition of the same topic, which counts accepts. counts must take no lock.
-func (t *Tracker) FollowsOffset(p strategy.TopicPartition, counts func(partition int32) bool) bool {
+// It also returns the topic's offsets as they were last fetched, in a map that
+// must not be changed.
+func (t *Tracker) FollowsOffset(
+	p strategy.TopicPartition, counts func(partition int32) bool,
+) (offsets map[strategy.TopicPartition]callbacks.Offset, follows bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	for partition, has := range t.topicLocked(p.Topic).hasOffset {
+	s := t.topicLocked(p.Topic)
+	for partition, has := range s.hasOffset {
 		if has && partition < p.Partition && counts(partition) {
-			return true
+			return s.lastFetched, true
 		}
 	}
-	return false
+	return nil, false
 }
 
 // Committed records an ordinary commit of the member.

@@ -178,6 +178,8 @@ type topic struct {
 	hasOffset map[int32]bool        // partitions with a commit or a stored start
 	resolved  map[int32]position    // starts that this member has looked up
 	written   map[int32]wire.Offset // stored starts
+	// lastFetched has the group's offsets. It is replaced, and never changed.
+	lastFetched map[strategy.TopicPartition]callbacks.Offset
 }
 
 // A state says how a member tells a topic's added partitions from the others.

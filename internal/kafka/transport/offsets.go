@@ -22,6 +22,7 @@ type OffsetQuery struct {
 // A ListedOffset is the result of an [OffsetQuery].
 type ListedOffset struct {
 	Offset      int64 // -1 if no record is at or after the timestamp
+	Timestamp   int64 // of the record that a search by time has found, in milliseconds
 	LeaderEpoch int32
 	Err         error // a [sarama.KError], or sarama.ErrIncompleteResponse
 }
@@ -88,7 +89,7 @@ func listed(p *kmsg.ListOffsetsResponseTopicPartition, byTime bool) ListedOffset
 	case !byTime && p.Offset < 0: // every log has a start and an end offset
 		none.Err = sarama.ErrOffsetNotAvailable
 	default:
-		return ListedOffset{Offset: p.Offset, LeaderEpoch: p.LeaderEpoch}
+		return ListedOffset{Offset: p.Offset, Timestamp: p.Timestamp, LeaderEpoch: p.LeaderEpoch}
 	}
 	return none
 }

@@ -14,7 +14,9 @@ type feed struct {
 	at     strategy.TopicPartition
 	member *Member
 	// followsOffset says that a lower partition had an offset at the assignment.
+	// topicOffsets then has the group's offsets of that time.
 	followsOffset bool
+	topicOffsets  map[strategy.TopicPartition]callbacks.Offset
 
 	// Sessions.mu guards these fields.
 	session *groupSession // the latest session that claimed the partition, or nil

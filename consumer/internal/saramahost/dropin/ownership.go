@@ -97,11 +97,12 @@ func (s *Sessions) addFeedLocked(p strategy.TopicPartition, a *callbacks.Assignm
 
 	// Decide now. A claim can wait long for its leader, while the member stores
 	// the start offsets of the other partitions.
-	atEnd := f.byDefault && f.start.From == callbacks.FromLatest
-	f.followsOffset = atEnd && s.member.Starts.FollowsOffset(p, func(partition int32) bool {
-		_, own := a.Committed[strategy.TopicPartition{Topic: p.Topic, Partition: partition}]
-		return resume.Predates(a.Generation, own)
-	})
+	if f.byDefault && f.start.From == callbacks.FromLatest {
+		f.topicOffsets, f.followsOffset = s.member.Starts.FollowsOffset(p, func(partition int32) bool {
+			_, own := a.Committed[strategy.TopicPartition{Topic: p.Topic, Partition: partition}]
+			return resume.Predates(a.Generation, own)
+		})
+	}
 
 	// In the very next generation, no other member has had the partition.
 	if c, ok := s.carried[p]; ok && a.Generation == c.generation+1 {

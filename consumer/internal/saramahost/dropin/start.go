@@ -228,7 +228,20 @@ func (c *claim) isAdded() bool {
 	}
 
 	m := &sessions.member
-	return f.followsOffset && len(resume.Young(c.ctx, []strategy.TopicPartition{f.at}, m.Starts.ListOffsets, m.Log)) > 0
+	return f.followsOffset &&
+		len(resume.Guess(c.ctx, []strategy.TopicPartition{f.at}, f.topicOffsets, m.search, m.Log)) > 0
+}
+
+// search is a [resume.SearchFunc].
+func (m *Member) search(
+	ctx context.Context, parts []strategy.TopicPartition, since time.Time,
+) (map[strategy.TopicPartition]resume.Record, error) {
+	found := map[strategy.TopicPartition]resume.Record{}
+	at := callbacks.Start{From: callbacks.FromTimestamp, Time: since}
+	err := m.Starts.List(ctx, parts, at, func(p strategy.TopicPartition, offset int64, written time.Time) {
+		found[p] = resume.Record{Offset: offset, Time: written}
+	})
+	return found, err
 }
 
 // checkRange looks up both ends of a log that cannot be fetched at present, and

@@ -1,23 +1,14 @@
 package resume
 
 import (
-	"context"
 	"errors"
-	"log/slog"
 	"slices"
 	"sync"
-	"time"
 
 	"github.com/IBM/sarama"
 
-	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/strategy"
 )
-
-// youngFor limits the records that a wrong guess delivers. It must exceed
-// Metadata.RefreshFrequency, 10 minutes by default, because a leader can take
-// that long to notice an added partition.
-const youngFor = time.Hour
 
 // Growth holds the topics and partitions that a member has seen appear. The
 // zero value is ready to use. It is safe for concurrent use.
@@ -98,33 +89,3 @@ func (g *Growth) Appeared(p strategy.TopicPartition, e *Evidence) bool {
 // their start offsets at that very time, which would make the member's
 // partitions look added.
 func Predates(generation int32, owned bool) bool { return owned || generation != 1 }
-
-// A ListFunc is like [callbacks.Assignment.ListOffsets], for any partitions.
-type ListFunc func(
-	context.Context, []strategy.TopicPartition, callbacks.Start,
-) (map[strategy.TopicPartition]int64, error)
-
-// Young returns the partitions whose first record is less than an hour old.
-// Pass the partitions that have no commit, although a lower partition of their
-// topic has one. Young logs a warning with the result, because the result is a
-// guess.
-func Young(
-	ctx context.Context, parts []strategy.TopicPartition, list ListFunc, log *slog.Logger,
-) []strategy.TopicPartition {
-	if len(parts) == 0 {
-		return nil
-	}
-	firsts, err := list(ctx, parts, callbacks.Start{From: callbacks.FromTimestamp, Time: time.Now().Add(-youngFor)})
-	if err != nil && !errors.Is(ctx.Err(), context.Canceled) {
-		log.Warn("checking for newly created partitions failed; their first records may be skipped", "error", err)
-	}
-
-	young := slices.DeleteFunc(slices.Clone(parts), func(p strategy.TopicPartition) bool {
-		first, found := firsts[p]
-		return !found || first > 0
-	})
-	if len(young) > 0 {
-		log.Warn("partitions seem to be added; reading them from the beginning", "partitions", strategy.ByTopic(young))
-	}
-	return young
-}

@@ -8,9 +8,11 @@ import (
 	"time"
 
 	"github.com/IBM/sarama"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
+	"github.com/assignkit/assignkit/internal/testkit/faultnet"
 )
 
 func inEveryHostAndMode(t *testing.T, test func(*program)) {
@@ -83,7 +85,7 @@ func TestPartitionThatNoMemberSawAppear(t *testing.T) {
 		want      int64
 	}{
 		"young records":           {age: 50 * time.Minute, want: 0},
-		"old records":             {age: 70 * time.Minute, want: 3},
+		"old records":             {age: 70 * time.Minute, want: 0},
 		"the group has no commit": {newGroup: true, want: 3},
 		"OnAssign sets a start":   {callbacks: skip, want: 3},
 		"Setup wants new records": {
@@ -106,6 +108,71 @@ func TestPartitionThatNoMemberSawAppear(t *testing.T) {
 			})
 		})
 	}
+}
+
+// A nightly job has read two partitions. The first record of partition 2 is 20
+// hours old.
+func TestPartitionThatIsAddedWhileTheGroupIsStopped(t *testing.T) {
+	const topic = "nightly"
+	const before, soonAfter, longAfter = 24 * time.Hour, 19*time.Hour + 10*time.Minute, 18 * time.Hour
+	for story, test := range map[string]struct {
+		ages   [2]time.Duration // of the last record that the group has committed
+		unread int              // records of partition 1
+		want   int64
+	}{
+		"the group has stopped before":         {ages: [2]time.Duration{before, before}, want: 0},
+		"the group has stopped soon after":     {ages: [2]time.Duration{before, soonAfter}, unread: 1, want: 0},
+		"the topic is idle since soon after":   {ages: [2]time.Duration{before, soonAfter}, want: 3},
+		"the group has read on in partition 0": {ages: [2]time.Duration{longAfter, before}, unread: 1, want: 3},
+		"the group has read on in partition 1": {ages: [2]time.Duration{before, longAfter}, want: 3},
+	} {
+		t.Run(story, func(t *testing.T) {
+			inEveryHostAndMode(t, func(p *program) {
+				p.must(p.cluster.Fake().CreateTopic(topic, 3, nil))
+				for partition, age := range test.ages {
+					p.write(topic, int32(partition), 2, age)
+					p.commitIn(topic, int32(partition), 2)
+				}
+				p.write(topic, 1, test.unread, time.Hour)
+				p.write(topic, 2, 3, 20*time.Hour)
+				p.ignored = func(m message) bool { return m.Partition != 2 }
+
+				group, handler := p.open()
+				defer p.run(group, handler, topic, 3)()
+
+				p.expectFirst(topic, 2, test.want, 3)
+			})
+		})
+	}
+}
+
+// On Redpanda, a transaction begins with a control batch. It takes up an offset,
+// and a search by time passes over it. Here the first record stands for it.
+func TestAddedPartitionThatBeginsWithAControlBatch(t *testing.T) {
+	inEveryHostAndMode(t, func(p *program) {
+		p.commit(0, 5)
+		p.commit(1, 5)
+		p.grow(0)
+		faultnet.Through(p.config).SetEdit(func(x *faultnet.Exchange) {
+			if x.Request.Key() != kmsg.ListOffsets.Int16() {
+				return
+			}
+			found := x.Forward().(*kmsg.ListOffsetsResponse).Topics[0].Partitions
+			for i := range found {
+				if found[i].Timestamp >= 0 {
+					found[i].Offset = max(found[i].Offset, 1)
+				}
+			}
+		})
+
+		group, handler := p.open()
+		defer p.run(group, handler, name, 3)()
+		p.write(name, 2, 1, 0)
+
+		if got := <-p.handled; got > 1 {
+			p.Errorf("the handler has begun at offset %d, want the transaction's first record at 1", got)
+		}
+	})
 }
 
 // Topics grow only at their end, so partition 0 cannot be younger than partition 1.

@@ -45,9 +45,10 @@ type program struct {
 	config    *sarama.Config
 	callbacks callbacks.Callbacks
 
-	setup  func(session) // may be nil
-	handle func(session, message) error
-	closed error // what ConsumeClaim returns when Messages closes
+	setup   func(session) // may be nil
+	handle  func(session, message) error
+	ignored func(message) bool // keeps a record out of handled; may be nil
+	closed  error              // what ConsumeClaim returns when Messages closes
 
 	opened  chan struct{} // gets a value for each claim
 	handled chan int64    // gets each record's offset, after handle
@@ -97,7 +98,9 @@ func (p *program) ConsumeClaim(s session, claim sarama.ConsumerGroupClaim) error
 	p.opened <- struct{}{}
 	for m := range claim.Messages() {
 		err := p.handle(s, m)
-		p.handled <- m.Offset
+		if p.ignored == nil || !p.ignored(m) {
+			p.handled <- m.Offset
+		}
 		if err != nil {
 			return err
 		}
@@ -172,8 +175,10 @@ func (p *program) expectCommits(want ...int64) {
 }
 
 // commit sets an offset while the group is empty.
-func (p *program) commit(partition int32, offset int64) {
-	offsets := map[string]map[int32]sarama.OffsetAndMetadata{name: {partition: {Offset: offset, LeaderEpoch: -1}}}
+func (p *program) commit(partition int32, offset int64) { p.commitIn(name, partition, offset) }
+
+func (p *program) commitIn(topic string, partition int32, offset int64) {
+	offsets := map[string]map[int32]sarama.OffsetAndMetadata{topic: {partition: {Offset: offset, LeaderEpoch: -1}}}
 	_, err := embeddedtest.Admin(p.T, p.cluster).AlterConsumerGroupOffsets(name, offsets, nil)
 	p.must(err)
 }

@@ -31,9 +31,12 @@
 //
 //   - The member saw it appear, or saw its topic appear. If the handler has had
 //     records of the topic, the program must also resume in it.
-//   - A lower partition of its topic has a commit, and its first record is less
-//     than an hour old. A member that has just started knows no more. In a
-//     group's first generation, that lower partition must be the member's own.
+//   - A lower partition of its topic has a commit, and the group has committed
+//     no record of the topic that is as late as the partition's first. The
+//     group may have read on for up to an hour, if that hour is not over yet,
+//     or if the group has left records unread. A member that has just started
+//     knows no more. In a group's first generation, that lower partition must
+//     be the member's own.
 //
 // The start offset of an added partition is stored by the same rule as any
 // other start offset.
