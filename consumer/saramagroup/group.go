@@ -90,7 +90,8 @@ type Group interface {
 //
 //   - Close skips the hand-over unless Rebalance.Timeout is longer than
 //     Heartbeat.Interval.
-//   - As in Sarama, PauseAll pauses only the present claims.
+//   - As in Sarama, PauseAll pauses only the present claims. Pause also works
+//     for the partitions of a running OnAssign.
 //   - As in Sarama, OffsetNewest is looked up after Setup. During Setup, the
 //     member can be ready without knowing its start offsets.
 //   - The group gives its own Sarama client the consumer's dialer, so Sarama's

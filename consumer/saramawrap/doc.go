@@ -45,8 +45,8 @@
 //
 //  1. The member joins the group. The leader runs the assignor, and the member
 //     receives its partitions.
-//  2. OnAssign runs with those partitions. It can load their state, and set
-//     their start offsets.
+//  2. OnAssign runs with those partitions. It can load their state, set their
+//     start offsets, and pause them.
 //  3. The handler's Setup runs, and then one ConsumeClaim for each partition.
 //  4. The group rebalances. In an eager group, the session ends, and the member
 //     goes on with step 5. In a cooperative group, the session goes on. Sarama
@@ -80,6 +80,10 @@
 // session ends, and Consume returns the error. If the error wraps
 // callbacks.ErrMisconfigured, the member also leaves the group, and later calls
 // of Consume return the same error without joining.
+//
+// If ConsumeClaim returns an error, Sarama ends the session, and Consume returns
+// nil. With callbacks, the wrapper logs that error and waits a second before
+// Consume returns, because each session loads and saves all state.
 //
 // Errors of OnRevoke and OnLost are only logged. A panic in ConsumeClaim ends
 // the process, as it does in plain Sarama. After a panic in Setup or Cleanup,

@@ -160,9 +160,14 @@ func TestKafkaWrapper(t *testing.T) {
 
 	// These need a quiet topic.
 	for name, run := range map[string]func(*rig){
-		"grown":          func(r *rig) { r.growWhileStopped(k.Client()) },
-		"stuck":          func(r *rig) { r.holdUpAnEdit("") },
-		"stuck-static":   func(r *rig) { r.holdUpAnEdit("a") },
+		"grown":         func(r *rig) { r.growWhileStopped(k.Client()) },
+		"stuck":         func(r *rig) { r.holdUpAnEdit("") },
+		"stuck-static":  func(r *rig) { r.holdUpAnEdit("a") },
+		"stuck-revoked": func(r *rig) { r.holdUpARevocation("a") },
+		"between-rounds": func(r *rig) {
+			k.Client().Create(r, "other", 1)
+			r.restartBetweenRounds(setup{open: sarama.NewConsumerGroup}, setup{})
+		},
 		"refused":        func(r *rig) { r.refuseAMember("") },
 		"refused-static": func(r *rig) { r.refuseAMember("a") },
 	} {
@@ -176,11 +181,16 @@ func TestKafkaWrapper(t *testing.T) {
 	}
 }
 
-// growWhileStopped adds a partition that no member sees appear.
+// growWhileStopped adds a partition that no member sees appear, a few hours
+// after the group has stopped.
 func (r *rig) growWhileStopped(client *kafkatest.Client) {
 	s := setup{adjust: func(c *sarama.Config) { c.Consumer.Offsets.Initial = sarama.OffsetNewest }}
+	write := func(partition int32, age time.Duration) {
+		record := &sarama.ProducerMessage{Topic: r.name, Partition: partition, Timestamp: time.Now().Add(-age)}
+		embeddedtest.Send(r, r.addrs, r.producerConfig(), record)
+	}
 	first := r.start("a", setup{})
-	client.Produce(r, r.name, 0, "old")
+	write(0, 24*time.Hour)
 	first.WaitRecords(1)
 	first.stop()
 
@@ -189,7 +199,8 @@ func (r *rig) growWhileStopped(client *kafkatest.Client) {
 	defer admin.Close()
 	r.must(admin.CreatePartitions(r.name, 3, nil, false))
 	client.Await(r, r.name, 3)
-	client.Produce(r, r.name, 2, "first", "second")
+	write(2, 20*time.Hour)
+	write(2, 0)
 
 	r.start("b", s).expectRecords(r.name+"-2@0", r.name+"-2@1")
 }

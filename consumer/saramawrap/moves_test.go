@@ -398,26 +398,29 @@ func TestFailedSyncAndANewCoordinatorAreNoLoss(t *testing.T) {
 }
 
 func TestMemberWhoseRevokedClaimHangsLeaves(t *testing.T) {
-	asDynamicAndStatic(t, func(t *testing.T, instance string) {
-		s := newSeating(t, "aa", 0)
-		stuck := s.newGate()
-		a := s.join("a", setup{
-			handle: func(session, message) { stuck.pass() },
-			adjust: func(c *sarama.Config) {
-				c.Consumer.Group.Rebalance.Timeout = 2 * time.Second
-				c.Consumer.Group.InstanceId = instance
-			},
-		})
-		b := s.join("b", setup{})
-		embeddedtest.Produce(t, s.cluster, s.name, 1, 1)
-		<-stuck.reached
+	asDynamicAndStatic(t, func(t *testing.T, instance string) { newRig(t, 2, 0).holdUpARevocation(instance) })
+}
 
-		s.change("bb", b)
-
-		b.awaitRecord("orders-1@0")
-		stuck.open()
-		a.waitFor("lost(expired)")
+func (r *rig) holdUpARevocation(instance string) {
+	s := &seating{rig: r}
+	s.owners.Store(new("aa"))
+	stuck := s.newGate()
+	a := s.join("a", setup{
+		handle: func(session, message) { stuck.pass() },
+		adjust: func(c *sarama.Config) {
+			c.Consumer.Group.Rebalance.Timeout = 2 * time.Second
+			c.Consumer.Group.InstanceId = instance
+		},
 	})
+	b := s.join("b", setup{})
+	embeddedtest.Send(r, r.addrs, r.producerConfig(), &sarama.ProducerMessage{Topic: r.name})
+	<-stuck.reached
+
+	s.change("bb", b)
+
+	b.awaitRecord(r.name + "-0@0")
+	stuck.open()
+	a.waitFor("lost(expired)")
 }
 
 func TestSaramasStrategyLearnsTheGenerationOfAFailedSync(t *testing.T) {

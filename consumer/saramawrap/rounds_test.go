@@ -251,7 +251,6 @@ func TestOneGuestServesAllRequestsOfAGeneration(t *testing.T) {
 	}
 }
 
-// Member b revokes a partition for c, and stops before it has joined again.
 func TestStaticMemberThatRestartsBetweenTheRoundsStartsTheSecond(t *testing.T) {
 	for name, test := range map[string]struct{ leader, follower setup }{
 		"Sarama leads":  {leader: setup{open: sarama.NewConsumerGroup}},
@@ -260,23 +259,28 @@ func TestStaticMemberThatRestartsBetweenTheRoundsStartsTheSecond(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := newRig(t, 2, 0)
-			leader := cooperatively(test.leader)
-			leader.topic = "other"
-			r.must(r.cluster.Fake().CreateTopic(leader.topic, 1, nil))
-			r.start("a", leader).waitFor("setup")
-			follower := adjusted(cooperatively(test.follower), func(c *sarama.Config) { c.Consumer.Group.InstanceId = "b" })
-			var revoked atomic.Bool
-			b := r.start("b", through(follower, func(x *faultnet.Exchange) { stopAfterRevoking(x, &revoked) }))
-			r.settle(b)
-			c := r.start("c", cooperatively(test.follower))
-			b.waitFor("error")
-			b.stop()
-
-			b = r.start("b", follower)
-
-			r.settle(b, c)
+			r.must(r.cluster.Fake().CreateTopic("other", 1, nil))
+			r.restartBetweenRounds(test.leader, test.follower)
 		})
 	}
+}
+
+// restartBetweenRounds needs the topic "other", which only the leader reads.
+// Member b revokes a partition for c, and stops before it has joined again.
+func (r *rig) restartBetweenRounds(leader, follower setup) {
+	leader.topic = "other"
+	r.start("a", cooperatively(leader)).waitFor("setup")
+	restarting := adjusted(cooperatively(follower), func(c *sarama.Config) { c.Consumer.Group.InstanceId = "b" })
+	var revoked atomic.Bool
+	b := r.start("b", through(restarting, func(x *faultnet.Exchange) { stopAfterRevoking(x, &revoked) }))
+	r.settle(b)
+	c := r.start("c", cooperatively(follower))
+	b.waitFor("error")
+	b.stop()
+
+	b = r.start("b", restarting)
+
+	r.settle(b, c)
 }
 
 // stopAfterRevoking refuses the join that follows an assignment of one partition.
