@@ -1,7 +1,7 @@
 # shellcheck shell=bash
 # The commit that the step api compares with.
 
-last_release=64053f94
+last_release=9d6b617c
 
 # has_history reports whether the clone has that commit. A source archive or a
 # shallow clone does not, and says what it skips.
