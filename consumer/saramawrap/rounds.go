@@ -72,7 +72,8 @@ func (m *member) checkOwners(session sarama.ConsumerGroupSession, request func(r
 
 	ctx, cancel := context.WithTimeout(session.Context(), m.sessionTimeout())
 	defer cancel()
-	forgotten, err := guard.Await(ctx, func() (bool, error) { return m.brokers.isRoundForgotten(ctx, session.MemberID()) })
+	id := session.MemberID()
+	forgotten, err := guard.Await(ctx, func() (bool, error) { return m.brokers.isRoundForgotten(ctx, id) })
 	if err != nil && session.Context().Err() == nil {
 		m.log.Warn("checking for partitions without an owner failed", "error", err)
 	}
@@ -132,7 +133,8 @@ func (b brokers) describeRound(ctx context.Context) (round, error) {
 
 	var members []protocol.JoinMember
 	for id, m := range group.Members {
-		members = append(members, protocol.JoinMember{ID: id, Metadata: m.MemberMetadata, Assignment: m.MemberAssignment})
+		member := protocol.JoinMember{ID: id, Metadata: m.MemberMetadata, Assignment: m.MemberAssignment}
+		members = append(members, member)
 	}
 	join := protocol.DecodeRawJoin(group.Protocol, members)
 	return round{group.State, join.Members, partitionlist.Union(nil, partitionlist.Flatten(join.Assigned))}, nil

@@ -114,7 +114,11 @@ func TestPartitionThatNoMemberSawAppear(t *testing.T) {
 // hours old.
 func TestPartitionThatIsAddedWhileTheGroupIsStopped(t *testing.T) {
 	const topic = "nightly"
-	const before, soonAfter, longAfter = 24 * time.Hour, 19*time.Hour + 10*time.Minute, 18 * time.Hour
+	const (
+		before    = 24 * time.Hour
+		soonAfter = 19*time.Hour + 10*time.Minute
+		longAfter = 18 * time.Hour
+	)
 	for story, test := range map[string]struct {
 		ages   [2]time.Duration // of the last record that the group has committed
 		unread int              // records of partition 1
