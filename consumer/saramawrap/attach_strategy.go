@@ -10,6 +10,7 @@ import (
 
 	"github.com/IBM/sarama"
 
+	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer/internal/saramahost/balance"
 	"github.com/assignkit/assignkit/internal/group/protocol"
 	"github.com/assignkit/assignkit/internal/group/rejoin"
@@ -66,6 +67,7 @@ func topicsKey(topics []string) string {
 // rebalance.
 func (s *sharedStrategy) SubscriptionUserData(topics []string) ([]byte, error) {
 	s.attachment.usage.joined.reach()
+	s.attachment.awaitGuest()
 	s.attachment.offered.meter.begin(rejoin.GroupRebalances)
 	roster := &s.attachment.roster
 	s.mu.Lock()
@@ -251,6 +253,9 @@ func (s *sharedStrategy) OnAssignment(a *sarama.ConsumerGroupMemberAssignment, g
 		s.attachment.roster.forgetBefore(generation)
 	}
 	s.attachment.synced(got)
+	if s.led != nil {
+		s.attachment.lead(callbacks.Event{Member: s.led.Group.Leader, Generation: generation})
+	}
 	s.attachment.offered.checkReplaced(a, s.led != nil)
 	s.Host.Member.Assigned(s.Host, s.led)
 	s.Host.OnAssignment(generation, a.Topics, a.UserData)
