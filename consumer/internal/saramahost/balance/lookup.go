@@ -44,8 +44,10 @@ func lookUp[T any](s *Strategy, what string, attempt func() (T, error), inputs .
 
 		// An assignor may read an input without declaring it. That is worth a
 		// second attempt, because brokers close idle connections, but it is not
-		// worth holding the group up during an outage.
-		again := !transport.Lasts(err) && (needed || n == 1 || errors.Is(err, errNotListed))
+		// worth holding the group up during an outage. Only a static leader also
+		// waits for a new group to be listed, because that group surely has
+		// instance ids. Sarama's MockBroker never lists a group by default.
+		again := !transport.Lasts(err) && (needed || n == 1 || errors.Is(err, errNotListed) && s.instanceID() != "")
 		if again && wait.Sleep(ctx, wait.Backoff(10*time.Millisecond, 250*time.Millisecond, n)) {
 			continue
 		}

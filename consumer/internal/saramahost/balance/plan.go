@@ -101,10 +101,7 @@ func (s *Strategy) decode(
 // first session, a dynamic member knows only what it has sent. The result may
 // then be another member that differs from it in nothing but its id.
 func (s *Strategy) leader(join *protocol.Join, members map[string]sarama.ConsumerGroupMemberMetadata) string {
-	instance := ""
-	if s.Client != nil {
-		instance = s.Client.Config().Consumer.Group.InstanceId
-	}
+	instance := s.instanceID()
 	claims := s.Host.Previous().Partitions
 	s.mu.Lock()
 	joined := s.joined

@@ -41,6 +41,14 @@ type Strategy struct {
 // Name returns the assignor's name on the wire.
 func (s *Strategy) Name() string { return s.Host.Name() }
 
+// instanceID returns "" unless the member is static.
+func (s *Strategy) instanceID() string {
+	if s.Client == nil {
+		return ""
+	}
+	return s.Client.Config().Consumer.Group.InstanceId
+}
+
 // SupportedProtocols always includes the eager protocol, under which a
 // cooperative assignor works too.
 func (s *Strategy) SupportedProtocols() []sarama.RebalanceProtocol {
