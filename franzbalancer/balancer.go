@@ -21,8 +21,10 @@
 // a DescribeGroups request for that.
 //
 // If the policy can be edited or uses signals, a static leader that restarts
-// causes one rebalance, in order to lead again. That needs Kafka 3.2. With older
-// brokers, edits and signals wait for the next rebalance.
+// causes one rebalance, in order to lead again. That needs Kafka 3.2 or
+// Redpanda. With older brokers, edits and signals wait for the next rebalance.
+// To recognise a restart on Redpanda, such a leader sends a DescribeGroups
+// request in its first join.
 package franzbalancer
 
 import (
@@ -119,7 +121,9 @@ type balancer struct {
 	dryRuns  bool // edits and signals may start a rebalance
 
 	led       atomic.Pointer[host.Result] // the assignment that the member has computed in the latest join
-	skipped   atomic.Bool                 // the member leads the latest join, but has not run the assignor
+	skipped   atomic.Bool                 // the member leads the latest join, but the old assignment stays
+	first     atomic.Bool                 // the member has had no generation before the latest join
+	isRestart func() bool                 // asks if a leader has replaced its previous instance; nil without the hook
 	leadAgain func()                      // starts a rebalance, but only once; nil without the hook
 }
 
@@ -132,6 +136,7 @@ func (b *balancer) IsCooperative() bool { return b.host.Cooperative }
 func (b *balancer) JoinGroupMetadata(topics []string, owned map[string][]int32, generation int32) []byte {
 	b.led.Store(nil)
 	b.skipped.Store(false)
+	b.first.Store(generation < 0)
 	b.host.SetGeneration(generation) // ParseSyncAssignment does not get the generation
 	s := protocol.Subscription{
 		Version: protocol.Newest, Topics: topics, UserData: b.host.JoinData(host.Joining{Topics: topics}),
@@ -158,33 +163,39 @@ func (b *balancer) ParseSyncAssignment(data []byte) (map[string][]int32, error) 
 	b.host.Member.Assigned(b.host, b.led.Load())
 	b.host.OnAssignment(strategy.NoGeneration, topics, a.UserData)
 
-	// Kafka tells a restarted static leader to keep the old assignment
-	// (KIP-814). Without one of its own to compare with, the leader would start
-	// no rebalance for an edit or a signal.
-	if b.skipped.Load() && b.leadAgain != nil && b.dryRuns &&
-		(b.host.Member.Policy() != nil || len(b.host.Signals(nil)) > 0) {
+	// The coordinator keeps the old assignment for a restarted static leader.
+	// That assignment may follow an older policy, and the leader has none of its
+	// own with which to compare an edit or a signal.
+	if b.skipped.Load() && b.watches() {
 		b.leadAgain()
 	}
 	return topics, nil
+}
+
+// watches reports whether a leader starts rebalances for edits or signals.
+func (b *balancer) watches() bool {
+	return b.leadAgain != nil && b.dryRuns && (b.host.Member.Policy() != nil || len(b.host.Signals(nil)) > 0)
 }
 
 // OnNewClient implements [kgo.HookNewClient].
 func (b *balancer) OnNewClient(cl *kgo.Client) {
 	c := host.Client{Member: cl.GroupMetadata}
 	c.Rebalance = func(int32, rejoin.Cause, string) { cl.ForceRebalance() }
-	c.Connect = func() (host.Cluster, error) { return cluster{client: cl, group: c.Group}, nil }
 	c.Group, _ = cl.OptValue(kgo.ConsumerGroup).(string)
+	brokers := cluster{client: cl, group: c.Group}
+	c.Connect = func() (host.Cluster, error) { return brokers, nil }
 	c.Rack, _ = cl.OptValue(kgo.Rack).(string)
 	instance, _ := cl.OptValue(kgo.InstanceID).(string)
 	c.Static = instance != ""
 	if c.Group != "" {
-		c.Describe = cluster{client: cl, group: c.Group}.describe
+		c.Describe = brokers.describe
 	}
 	b.leadAgain = sync.OnceFunc(cl.ForceRebalance)
 
 	// franz-go sends no heartbeats between JoinGroup and SyncGroup.
 	session, _ := cl.OptValue(kgo.SessionTimeout).(time.Duration)
 	rebalance, _ := cl.OptValue(kgo.RebalanceTimeout).(time.Duration)
+	b.isRestart = func() bool { return c.Static && brokers.isStable(b.host.Name(), min(session, rebalance)/4) }
 	member := b.host.Member
 	member.Collector().LimitWait(min(session, rebalance))
 	member.Attach(c)

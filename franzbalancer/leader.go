@@ -56,7 +56,10 @@ type round struct {
 }
 
 func (r round) Balance(cb *kgo.ConsumerBalancer, counts map[string]int32) kgo.IntoSyncAssignment {
-	r.skipped.Store(false)
+	// Kafka tells a restarted static leader to skip the assignment (KIP-814).
+	// Redpanda asks for one although the group is stable, and then ignores it.
+	r.skipped.Store(r.first.Load() && r.watches() && r.isRestart())
+
 	info := cb.Info()
 	group := r.join.Group(info.Group, info.Generation, info.LeaderID, r.topics(cb, counts))
 	result, err := r.host.Lead(context.Background(), host.Request{Join: r.join, Group: group})

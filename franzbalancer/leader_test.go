@@ -23,11 +23,11 @@ func (f *fleet) startVirtual(a strategy.Assignor, o franzbalancer.Options, optio
 	o.Logger = quiet
 	b, err := franzbalancer.New(a, o)
 	f.must(err)
-	client, err := kgo.NewClient(append(options,
+	client, err := kgo.NewClient(append([]kgo.Opt{
 		kgo.SeedBrokers(f.addrs...), kgo.ConsumerGroup("g"), kgo.ConsumeTopics(topics...), kgo.Balancers(b),
 		kgo.WithHooks(b), kgo.Dialer(embeddedtest.Dialer{}.DialContext), kgo.HeartbeatInterval(time.Second),
 		kgo.DisableAutoCommit(), // it would wait for a lock during a join, which stops the clock
-	)...)
+	}, options...)...)
 	f.must(err)
 	f.t.Cleanup(client.Close)
 	return client

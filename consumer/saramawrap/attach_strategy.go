@@ -39,7 +39,8 @@ type sharedStrategy struct {
 	asked bool                   // the last new user data serves a request for a rebalance
 
 	// The last plan, and its generation once Sarama has named that. plan and led
-	// are nil once an assignment of another generation has arrived.
+	// are nil once an assignment of another generation has arrived. led is also
+	// nil if the coordinator ignores the plan.
 	plan       sarama.BalanceStrategyPlan
 	led        *host.Result
 	generation int32
@@ -236,7 +237,8 @@ func (s *sharedStrategy) OnAssignment(a *sarama.ConsumerGroupMemberAssignment, g
 
 	// This process leads only if its last plan is for this generation. That
 	// plan also has the member's ID, which Sarama does not pass.
-	if generation != s.generation {
+	ignored := generation == s.generation && s.plan != nil && s.led == nil
+	if generation != s.generation || ignored {
 		s.plan, s.led = nil, nil
 	}
 	got.follows = s.plan == nil
@@ -257,6 +259,9 @@ func (s *sharedStrategy) OnAssignment(a *sarama.ConsumerGroupMemberAssignment, g
 		s.attachment.lead(callbacks.Event{Member: s.led.Group.Leader, Generation: generation})
 	}
 	s.attachment.offered.checkReplaced(a, s.led != nil)
+	if ignored {
+		s.attachment.requestRebalance(rejoin.LeaderRestarted, "the restarted leader's plan was ignored")
+	}
 	s.Host.Member.Assigned(s.Host, s.led)
 	s.Host.OnAssignment(generation, a.Topics, a.UserData)
 }

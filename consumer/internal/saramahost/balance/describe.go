@@ -16,26 +16,32 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// instanceIDs maps member ids to instance ids; see [lookUp].
-func (s *Strategy) instanceIDs() (map[string]string, error) {
+// A listing is what the leader learns from the description of its group.
+type listing struct {
+	instances map[string]string // instance ids by member id
+	stable    bool
+}
+
+// listMembers looks the members' instance ids up; see [lookUp].
+func (s *Strategy) listMembers() (listing, error) {
 	if s.Client == nil || s.Group == "" {
-		return nil, nil
+		return listing{}, nil
 	}
 	if version := s.Client.Config().Version; !version.IsAtLeast(sarama.V2_4_0_0) {
 		s.Host.Logger().Warn("looking up instance ids failed", "group", s.Group,
 			"error", "the Version of Sarama's client is below 2.4"+conn.VersionHint(version))
-		return nil, nil
+		return listing{}, nil
 	}
 	return lookUp(s, "instance ids", s.describeInstances, strategy.InputInstanceID)
 }
 
-func (s *Strategy) describeInstances() (map[string]string, error) {
+func (s *Strategy) describeInstances() (listing, error) {
 	g, err := describeGroup(s.Client, s.Group, !s.GroupsClient)
 	if err != nil {
-		return nil, err
+		return listing{}, err
 	}
 	if g.State == "Dead" {
-		return nil, errNotListed
+		return listing{}, errNotListed
 	}
 
 	ids := map[string]string{}
@@ -44,7 +50,7 @@ func (s *Strategy) describeInstances() (map[string]string, error) {
 			ids[id] = *m.GroupInstanceId
 		}
 	}
-	return ids, nil
+	return listing{instances: ids, stable: g.State == "Stable"}, nil
 }
 
 // Describe gives a follower the group as its leader would see it; see

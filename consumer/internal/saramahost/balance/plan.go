@@ -16,12 +16,13 @@ import (
 )
 
 // Lead runs the assignor for Sarama's Plan. The plan lists every member, even
-// those without partitions. The result is for [host.Member.Assigned]. Lead fails
-// if the group is invalid, and with [ErrLookup].
+// those without partitions. The result is for [host.Member.Assigned], and is nil
+// if the coordinator will ignore the plan. Lead fails if the group is invalid,
+// and with [ErrLookup].
 func (s *Strategy) Lead(
 	members map[string]sarama.ConsumerGroupMemberMetadata, topics map[string][]int32,
 ) (sarama.BalanceStrategyPlan, *host.Result, error) {
-	instances, err := s.instanceIDs()
+	listed, err := s.listMembers()
 	if err != nil {
 		return nil, nil, err
 	}
@@ -31,7 +32,7 @@ func (s *Strategy) Lead(
 		return nil, nil, err
 	}
 
-	join := s.decode(members, instances)
+	join := s.decode(members, listed.instances)
 	group := join.Group(s.Group, join.NextGeneration(s.Host.Previous().Generation), s.leader(join, members), list)
 	result, err := s.Host.Lead(context.Background(), host.Request{Join: join, Group: group})
 	if err != nil {
@@ -70,6 +71,12 @@ func (s *Strategy) Lead(
 				own[tp.Topic] = partitions
 			}
 		}
+	}
+
+	// Redpanda asks a restarted static leader for a plan although the group is
+	// stable, and keeps the old assignment. Kafka makes such a leader follow.
+	if listed.stable && s.instanceID() != "" {
+		return plan, nil, nil
 	}
 	return plan, result, nil
 }
