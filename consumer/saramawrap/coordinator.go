@@ -179,13 +179,20 @@ const inTransaction = -2
 
 // fetchOffsets sends one OffsetFetch request. The result leaves out partitions
 // without a commit. If stable is true, it has inTransaction for those with an
-// offset in an open transaction.
+// offset in an open transaction, which brokers report since Kafka 2.5.
 func (b brokers) fetchOffsets(
 	coordinator *sarama.Broker, claims map[string][]int32, stable bool,
 ) (map[strategy.TopicPartition]callbacks.Offset, error) {
 	request := sarama.NewOffsetFetchRequest(b.client.Config().Version, b.group, claims)
 	request.RequireStable = stable && request.Version >= 7 // the first with that field
 	response, err := coordinator.FetchOffset(request)
+
+	// For Kafka 2.4, Sarama lowers the request's version, and then refuses to
+	// encode that field. It has sent nothing.
+	if request.RequireStable && request.Version < 7 {
+		request.RequireStable = false
+		response, err = coordinator.FetchOffset(request)
+	}
 	if err != nil {
 		return nil, err
 	}
