@@ -54,6 +54,9 @@ type Traits struct {
 	LogTo func(*slog.Logger)
 	// NamedTopics returns the topics that the policy names.
 	NamedTopics func() []string
+	// PrefersRacks reports whether the assignor reads the racks of partitions at
+	// most for locality, so that an assignment without them is still right.
+	PrefersRacks func() bool
 	// MarkIntended marks the partitions that a constrainer means to leave
 	// unread. It gets a *strategy.Group and a []strategy.Unassigned.
 	MarkIntended func(ctx context.Context, group, unassigned any) error

@@ -205,6 +205,7 @@ func (a *Assignor) problem(ctx context.Context, t *strategy.Table) (*weighted.Pr
 func (a *Assignor) HostTraits() call.Traits {
 	return call.Traits{
 		KeepsConstraints: true, NamedTopics: a.namedTopics,
+		PrefersRacks: func() bool { return !a.reads(strategy.InputRacks) && !a.reads(strategy.InputLeaderRacks) },
 		MarkIntended: func(ctx context.Context, group, unassigned any) error {
 			return a.markIntended(ctx, group.(*strategy.Group), unassigned.([]strategy.Unassigned))
 		},
@@ -215,7 +216,8 @@ func (a *Assignor) HostTraits() call.Traits {
 func (f *File) HostTraits() call.Traits {
 	return call.Traits{
 		KeepsConstraints: true, LogTo: f.LogTo, Policy: filePolicy{f},
-		NamedTopics: func() []string { return f.latest().namedTopics() },
+		NamedTopics:  func() []string { return f.latest().namedTopics() },
+		PrefersRacks: func() bool { return f.latest().HostTraits().PrefersRacks() },
 		MarkIntended: func(ctx context.Context, group, unassigned any) error {
 			return call.MarkIntended(ctx, f.rulesFor(ctx), group, unassigned)
 		},

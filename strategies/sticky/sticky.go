@@ -175,10 +175,12 @@ func (a Assignor) Name() string {
 
 // HostTraits is for this module's own use.
 func (a Assignor) HostTraits() call.Traits {
-	if a.Within != nil || a.Spread != nil { // the application's code sees the group
-		return call.Traits{}
+	_, mayNeedRacks := a.Within.(strategy.InputUser)
+	traits := call.Traits{PrefersRacks: func() bool { return !mayNeedRacks }}
+	if a.Within == nil && a.Spread == nil { // otherwise the application's code sees the group
+		traits.OnlyReads = a
 	}
-	return call.Traits{OnlyReads: a}
+	return traits
 }
 
 // Assign returns an assignment that is best by the objectives listed at

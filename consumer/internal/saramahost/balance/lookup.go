@@ -16,7 +16,7 @@ import (
 )
 
 // ErrLookup means that the leader could not look up an input that the assignor
-// declares. The leader then computes no assignment, because nothing would later
+// needs. The leader then computes no assignment, because nothing would later
 // correct an assignment that was made without the input.
 var ErrLookup = errors.New("looking up an input that the assignor needs failed")
 

@@ -10,8 +10,10 @@ import (
 
 	"github.com/IBM/sarama"
 
+	"github.com/assignkit/assignkit/internal/call"
 	"github.com/assignkit/assignkit/internal/guard"
 	"github.com/assignkit/assignkit/internal/host"
+	"github.com/assignkit/assignkit/internal/host/describe"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -21,14 +23,30 @@ func (s *Strategy) withRacks(topics []strategy.Topic, refresh bool) ([]strategy.
 		return topics, nil
 	}
 
+	// An assignment without locality is better than an error, after which some
+	// libraries close the group.
+	var inputs []string
+	linkMayNeed := func(link describe.Link) bool { return mayNeedRacks(link.Assignor) }
+	if mayNeedRacks(s.Host.Chain) || slices.ContainsFunc(s.Host.Chain.Links, linkMayNeed) {
+		inputs = []string{strategy.InputRacks, strategy.InputLeaderRacks}
+	}
+
 	found, err := lookUp(s, "the racks of partitions", func() ([]strategy.Topic, error) {
 		found := slices.Clone(topics) // an attempt that has timed out may go on
 		return found, s.setRacks(found, refresh)
-	}, strategy.InputRacks, strategy.InputLeaderRacks)
+	}, inputs...)
 	if found == nil {
 		return topics, err
 	}
 	return found, err
+}
+
+// mayNeedRacks reports false if an assignor declares no inputs, or declares racks
+// only for locality.
+func mayNeedRacks(a strategy.Assignor) bool {
+	user, declares := strategy.As[strategy.InputUser](a)
+	prefers := call.TraitsOf(user).PrefersRacks
+	return declares && (prefers == nil || !prefers())
 }
 
 // setRacks sets the racks of each topic's partitions. An error means that some
