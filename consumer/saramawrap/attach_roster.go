@@ -56,11 +56,10 @@ type roster struct {
 
 // A rosterState is the part of a roster that decides what a join sends.
 type rosterState struct {
-	assigned    int    // counts the assignments, so a join can tell if one came since the last
-	mayLead     bool   // the only assignment so far is a follower's, which a restarted static leader also gets
-	rebalancing bool   // a rebalance is announced or requested, so no join may be repeated
-	requested   bool   // no join has served the request yet; implies rebalancing
-	reason      string // for the last request
+	assigned    int  // counts the assignments, so a join can tell if one came since the last
+	mayLead     bool // the only assignment so far is a follower's, which a restarted static leader also gets
+	rebalancing bool // a rebalance is announced or requested, so no join may be repeated
+	requested   bool // no join has served the request yet; implies rebalancing
 }
 
 // noteAssignment adds a receipt in place of the earlier ones for its topics.
@@ -144,11 +143,10 @@ func (r *roster) noteRebalance(generation int32) {
 }
 
 // noteRequest notes that an assignor needs a rebalance.
-func (r *roster) noteRequest(reason string) {
+func (r *roster) noteRequest() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.requested = true
-	r.reason = reason
 	r.rebalancing = true
 }
 

@@ -256,9 +256,11 @@ func (s *sharedStrategy) OnAssignment(a *sarama.ConsumerGroupMemberAssignment, g
 	}
 	s.attachment.synced(got)
 	if s.led != nil {
-		s.attachment.lead(callbacks.Event{Member: s.led.Group.Leader, Generation: generation})
+		s.attachment.leader.Store(&callbacks.Event{Member: s.led.Group.Leader, Generation: generation})
 	}
 	s.attachment.offered.checkReplaced(a, s.led != nil)
+
+	// Setup would make this leader join again only if it has partitions.
 	if ignored {
 		s.attachment.requestRebalance(rejoin.LeaderRestarted, "the restarted leader's plan was ignored")
 	}

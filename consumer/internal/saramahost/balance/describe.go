@@ -16,41 +16,29 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A listing is what the leader learns from the description of its group.
-type listing struct {
-	instances map[string]string // instance ids by member id
-	stable    bool
-}
-
-// listMembers looks the members' instance ids up; see [lookUp].
-func (s *Strategy) listMembers() (listing, error) {
+// lookUpGroup describes the group for its members' instance ids; see [lookUp].
+// After a failure, the description is empty.
+func (s *Strategy) lookUpGroup() (none sarama.GroupDescription, _ error) {
 	if s.Client == nil || s.Group == "" {
-		return listing{}, nil
+		return none, nil
 	}
 	if version := s.Client.Config().Version; !version.IsAtLeast(sarama.V2_4_0_0) {
 		s.Host.Logger().Warn("looking up instance ids failed", "group", s.Group,
 			"error", "the Version of Sarama's client is below 2.4"+conn.VersionHint(version))
-		return listing{}, nil
+		return none, nil
 	}
-	return lookUp(s, "instance ids", s.describeInstances, strategy.InputInstanceID)
+	return lookUp(s, "instance ids", s.describeListed, strategy.InputInstanceID)
 }
 
-func (s *Strategy) describeInstances() (listing, error) {
+func (s *Strategy) describeListed() (none sarama.GroupDescription, _ error) {
 	g, err := describeGroup(s.Client, s.Group, !s.GroupsClient)
 	if err != nil {
-		return listing{}, err
+		return none, err
 	}
 	if g.State == "Dead" {
-		return listing{}, errNotListed
+		return none, errNotListed
 	}
-
-	ids := map[string]string{}
-	for id, m := range g.Members {
-		if m.GroupInstanceId != nil {
-			ids[id] = *m.GroupInstanceId
-		}
-	}
-	return listing{instances: ids, stable: g.State == "Stable"}, nil
+	return *g, nil
 }
 
 // Describe gives a follower the group as its leader would see it; see

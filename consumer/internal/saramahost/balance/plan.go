@@ -22,7 +22,7 @@ import (
 func (s *Strategy) Lead(
 	members map[string]sarama.ConsumerGroupMemberMetadata, topics map[string][]int32,
 ) (sarama.BalanceStrategyPlan, *host.Result, error) {
-	listed, err := s.listMembers()
+	described, err := s.lookUpGroup()
 	if err != nil {
 		return nil, nil, err
 	}
@@ -32,7 +32,7 @@ func (s *Strategy) Lead(
 		return nil, nil, err
 	}
 
-	join := s.decode(members, listed.instances)
+	join := s.decode(members, described.Members)
 	group := join.Group(s.Group, join.NextGeneration(s.Host.Previous().Generation), s.leader(join, members), list)
 	result, err := s.Host.Lead(context.Background(), host.Request{Join: join, Group: group})
 	if err != nil {
@@ -75,7 +75,7 @@ func (s *Strategy) Lead(
 
 	// Redpanda asks a restarted static leader for a plan although the group is
 	// stable, and keeps the old assignment. Kafka makes such a leader follow.
-	if listed.stable && s.instanceID() != "" {
+	if described.State == "Stable" && s.instanceID() != "" {
 		return plan, nil, nil
 	}
 	return plan, result, nil
@@ -83,7 +83,7 @@ func (s *Strategy) Lead(
 
 // decode converts the metadata that Sarama has parsed.
 func (s *Strategy) decode(
-	members map[string]sarama.ConsumerGroupMemberMetadata, instances map[string]string,
+	members map[string]sarama.ConsumerGroupMemberMetadata, described map[string]*sarama.GroupMemberDescription,
 ) *protocol.Join {
 	list := make([]protocol.JoinMember, 0, len(members))
 	for id, m := range members {
@@ -99,7 +99,11 @@ func (s *Strategy) decode(
 		if m.RackID != nil {
 			said.Rack = *m.RackID
 		}
-		list = append(list, protocol.JoinMember{ID: id, InstanceID: instances[id], Decoded: said})
+		member := protocol.JoinMember{ID: id, Decoded: said}
+		if found := described[id]; found != nil && found.GroupInstanceId != nil {
+			member.InstanceID = *found.GroupInstanceId
+		}
+		list = append(list, member)
 	}
 	return s.Host.Decode(list)
 }
