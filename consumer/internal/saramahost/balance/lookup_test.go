@@ -124,7 +124,9 @@ func TestLeaderOnAMockBroker(t *testing.T) {
 		inEffect  bool
 	}{
 		"a dynamic leader does not wait for the group": {responses: []any{dead}, requests: 2, inEffect: true},
-		"a dynamic leader of a stable group":           {responses: []any{described("Stable")}, requests: 1, inEffect: true},
+		"a dynamic leader of a stable group": {
+			responses: []any{described("Stable")}, requests: 1, inEffect: true,
+		},
 		"a static leader waits for a new group": {
 			instance: "a", responses: []any{dead, dead, dead, described("CompletingRebalance")},
 			requests: 4, inEffect: true,
