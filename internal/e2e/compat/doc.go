@@ -1,6 +1,7 @@
-// Package compat tests the consumer and assignctl, with their default settings,
-// against several releases of Apache Kafka. Its tests need the build tags kafka
-// and compat. docs/development/run-test-suites.md has the command.
+// Package compat tests the consumer, the wrapper and assignctl, with their
+// default settings, against several releases of Apache Kafka. Its tests need
+// the build tags kafka and compat. docs/development/run-test-suites.md has the
+// command.
 //
 // The tests cover these features:
 //
@@ -12,6 +13,9 @@
 //   - storing and reading load reports
 //   - gzip, snappy, lz4 and zstd
 //   - exactly-once transactions, except on 2.4.0
+//   - the README's example on the wrapper, with a join, a Rejoin and a stop
+//   - the wrapper's start offsets under OffsetNewest and manual commits
+//   - an attachment without Wrap, whose signal comes late
 //   - assignctl's group describe, group list, group remove-member, coordinator
 //     --records and history --brokers
 //
