@@ -173,32 +173,13 @@ func TestLeaderThatHasLeftSendsNoGuest(t *testing.T) {
 	}
 }
 
-func TestUnwrappedLeaderAppliesAnEdit(t *testing.T) {
+func TestUnwrappedLeaderAppliesAnEditForUnreadPartitions(t *testing.T) {
 	r := newRig(t, 2, 0)
 	p := r.newPolicy(goldFirst)
 	a := r.newLibrary(p.member("gold"), false).start("a", setup{})
-	a.waitFor("setup")
-	b := r.start("b", p.member("silver"))
-	r.settle(a, b)
+	r.await(assignment{"a": {0}}, a)
 
-	p.write(silverFirst)
+	p.write(`member.labels.tier == "gold"`)
 
-	r.await(assignment{"a": {1}, "b": {0}}, a, b)
-}
-
-// Sarama does not tell a follower's strategy the member ID, which a guest needs.
-func TestNewLabelsOfAnUnwrappedFollowerAreLoggedAndWait(t *testing.T) {
-	r := newRig(t, 2, 0)
-	p := r.newPolicy(goldFirst)
-	a := r.start("a", p.member("gold"))
-	a.waitFor("setup")
-	b := r.start("b", static(p.member("silver"), "b"))
-	r.settle(a, b)
-	b.stop()
-
-	l := r.newLibrary(static(p.member("bronze"), "b"), false)
-	l.start("b", setup{})
-
-	l.awaitLog("applies at the next rebalance")
-	l.awaitLog("not wrapped")
+	r.settle(a)
 }

@@ -255,7 +255,7 @@ func (s *sharedStrategy) OnAssignment(a *sarama.ConsumerGroupMemberAssignment, g
 		s.attachment.roster.forgetBefore(generation)
 	}
 	s.attachment.synced(got)
-	if s.led != nil {
+	if s.led != nil && (s.led.Unread() > 0 || s.led.AwaitsSignal()) {
 		s.attachment.leader.Store(&callbacks.Event{Member: s.led.Group.Leader, Generation: generation})
 	}
 	s.attachment.offered.checkReplaced(a, s.led != nil)

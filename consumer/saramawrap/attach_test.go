@@ -375,6 +375,23 @@ func TestEditEndsAWrappedSession(t *testing.T) {
 	}
 }
 
+func TestEditWithoutWrapIsLoggedAndWaits(t *testing.T) {
+	r := newRig(t, 2, 0)
+	p := r.newPolicy(goldFirst)
+	l := r.newLibrary(p.member("gold"), false)
+	a := l.start("a", setup{})
+	a.waitFor("setup")
+	b := r.start("b", p.member("silver"))
+	r.settle(a, b)
+
+	p.write(silverFirst)
+
+	l.awaitLog("applies at the next rebalance")
+	l.awaitLog("not wrapped")
+	b.stop()
+	r.await(assignment{"a": {1}, "b": {0}}, a, r.start("b", p.member("silver")))
+}
+
 func TestAttachedLeaderWithoutPartitionsAppliesAnEdit(t *testing.T) {
 	r := newRig(t, 2, 0)
 	p := r.newPolicy(`member.labels.tier == "silver"`)
