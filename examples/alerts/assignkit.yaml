@@ -13,13 +13,14 @@ groups:
       - record: group:assignkit_consumer_position:count
         expr: count by (group) (group_topic_partition:assignkit_consumer_position:max)
       # A member counts once if it has started or stopped, and up to twice if it has restarted.
+      # Members under saramawrap report no state, so each counts at least once.
       - record: group:assignkit_consumer_starts_and_stops:1h
         expr: |
           sum by (group) (
             clamp_max(max without (reason) (resets(assignkit_consumer_rebalances_total[1h])), 2)
               and ignoring (state) assignkit_consumer_member_state{state="stable"}
               and ignoring (state) assignkit_consumer_member_state{state="stable"} offset 1h
-            or max without (reason) (present_over_time(assignkit_consumer_rebalances_total[1h]))
+            or clamp(max without (reason) (resets(assignkit_consumer_rebalances_total[1h])), 1, 2)
           )
       - record: group_topic:assignkit_consumer_lag_records:sum
         expr: sum by (group, topic) (max by (group, topic, partition) (assignkit_consumer_lag_records))

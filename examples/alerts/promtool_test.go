@@ -127,6 +127,27 @@ func flapping(members int) history {
 	return h.member("flaps", 0, 200).add("flaps", "rebalances_total", `reason="group"`, during(0, 200, age))
 }
 
+// restartsUnderWrapper has members that keep their label instance, as those of
+// a StatefulSet do, and that report no state. From minute 70, one restarts each
+// minute, in the given order. Each restart causes four rebalances.
+func restartsUnderWrapper(members int, order []int) history {
+	h := history{}
+	for member := range members {
+		count := func(minute int) int {
+			rebalances := 2
+			for _, restarted := range order[:min(max(minute-70, 0), len(order))] {
+				rebalances += 4
+				if restarted == member {
+					rebalances = 2
+				}
+			}
+			return rebalances
+		}
+		h.add(strconv.Itoa(member), "rebalances_total", `reason="group"`, during(0, 200, count))
+	}
+	return h
+}
+
 // deadLetters has a member that reads a record each minute.
 func deadLetters(values string) history {
 	return history{}.member("a", 0, 200).add("a", "handler_failures_total", `next="dead_letter"`, values)
@@ -220,6 +241,18 @@ func TestExpiringSessionsAlert(t *testing.T) {
 	count := func(minute int) int { return max(minute-70, 0) / 2 }
 	h.add("a", "rebalances_total", `reason="session_expired"`, during(0, 200, count))
 	expectAlerts(t, h, 95, "GroupRebalancesTooOften")
+}
+
+func TestTwoDeploysUnderTheWrapperAreSilent(t *testing.T) {
+	inTurn := []int{0, 1, 2, 3, 4, 5, 6, 7, 8, 9}
+
+	expectAlerts(t, restartsUnderWrapper(10, slices.Repeat(inTurn, 2)), 160)
+}
+
+func TestCrashLoopUnderTheWrapperAlerts(t *testing.T) {
+	h := restartsUnderWrapper(10, slices.Repeat([]int{0}, 24))
+
+	expectAlerts(t, h, 100, "GroupRebalancesTooOften")
 }
 
 func TestHealthyGroupsAreSilent(t *testing.T) {
