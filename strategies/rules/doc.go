@@ -129,9 +129,10 @@
 // The rule spread never assumes a value for a missing signal, not even for
 // partition.active or partition.rate. If it reads a missing signal without a
 // default or a test for nil, the partition's class is unknown. Such a partition
-// moves only if its owner leaves, drains or may no longer own it. The other
-// partitions are spread as usual, and [strategy.Assignment.Stopped] names the
-// cause.
+// moves if its owner leaves, drains or may no longer own it. Otherwise it moves
+// only to a member that has nothing of the topic, and that member takes all its
+// partitions of the topic from one owner. The other partitions are spread as
+// usual, and [strategy.Assignment.Stopped] names the cause.
 //
 // If only some brokers fail to respond, the signals are not missing. The group
 // leader gives those brokers' partitions the topic's average lag and rate, and

@@ -29,8 +29,8 @@ func (r *run) spreadClasses(problem *weighted.Problem) error {
 			continue // the rule may fail for partitions that no member can get
 		case errors.Is(err, expression.ErrUnmeasured):
 			number = math.NaN()
-			r.reports.once("spread", "topic lacks a signal that the spread rule needs; its partitions stay with "+
-				"their owners", slog.String("topic", r.partition.Topic), slog.String("spread", r.config.Spread))
+			r.reports.once("spread", "topic lacks a signal that the spread rule needs; its classes are not spread",
+				slog.String("topic", r.partition.Topic), slog.String("spread", r.config.Spread))
 		case err != nil:
 			return r.partitionError(err)
 		case !known:

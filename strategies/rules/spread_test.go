@@ -92,9 +92,9 @@ func TestSpreadWithoutItsSignal(t *testing.T) {
 		spread string
 		want   []int
 	}{
-		"active":       {spread: "partition.active", want: []int{6, 6, 0}},
-		"rate":         {spread: "partition.rate > 10", want: []int{6, 6, 0}},
-		"own signal":   {spread: "partition.signals.tenant", want: []int{6, 6, 0}},
+		"active":       {spread: "partition.active", want: []int{3, 6, 3}},
+		"rate":         {spread: "partition.rate > 10", want: []int{3, 6, 3}},
+		"own signal":   {spread: "partition.signals.tenant", want: []int{3, 6, 3}},
 		"default":      {spread: "partition.active ?? true", want: []int{4, 4, 4}},
 		"skipped read": {spread: `partition.topic == "other" && partition.active`, want: []int{4, 4, 4}},
 	} {
@@ -113,9 +113,9 @@ func TestSpreadWithoutItsSignal(t *testing.T) {
 		for _, m := range g.Members {
 			counts = append(counts, strategy.Count(answer.Members[m.ID]))
 		}
-		warned := strings.Contains(log.String(), "its partitions stay with their owners")
-		if err != nil || !slices.Equal(counts, c.want) || warned != (c.want[2] == 0) {
-			t.Errorf("%s: got %v, %v and the log %q, want %v, and a warning if nothing moves",
+		warned := strings.Contains(log.String(), "its classes are not spread")
+		if err != nil || !slices.Equal(counts, c.want) || warned != (c.want[2] == 3) {
+			t.Errorf("%s: got %v, %v and the log %q, want %v, and a warning if the classes are unknown",
 				name, counts, err, &log, c.want)
 		}
 	}

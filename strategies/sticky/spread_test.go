@@ -1,7 +1,9 @@
 package sticky_test
 
 import (
+	"fmt"
 	"reflect"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -30,7 +32,7 @@ func TestSpreadMatchesBruteForce(t *testing.T) {
 	matchBruteForce(t, sticky.Assignor{Spread: bySignal}, drawClassified)
 }
 
-func TestPartitionsOfUnknownClassStayWithTheirOwners(t *testing.T) {
+func TestPartitionsOfUnknownClassMoveOnlyToAMemberWithoutTheirTopic(t *testing.T) {
 	property(t, tune.Cases(5_000), func(t *rapid.T) {
 		g := drawClassified(t)
 		for i := range g.Topics {
@@ -54,8 +56,10 @@ func TestPartitionsOfUnknownClassStayWithTheirOwners(t *testing.T) {
 			}
 			unknown = true
 			was := table.Keeper(i)
-			if owner < 0 || was >= 0 && !table.Group.Members[was].Draining && was != int(owner) {
-				t.Fatalf("%v goes from member %d to %d, want it to stay, or to get an owner", table.Name(i), was, owner)
+			isTaken := was >= 0 && !table.Group.Members[was].Draining && was != int(owner)
+			if owner < 0 || isTaken && keepsAnyOf(table, &answer, topic, owner) {
+				t.Fatalf("%v goes from member %d to %d, want an owner, and no new one that keeps a part of the topic",
+					table.Name(i), was, owner)
 			}
 		}
 		m, err := table.MeasureFor(t.Context(), a, &answer)
@@ -67,6 +71,114 @@ func TestPartitionsOfUnknownClassStayWithTheirOwners(t *testing.T) {
 			t.Fatalf("settled in %d rounds, want at most 2", rounds)
 		}
 	})
+}
+
+func keepsAnyOf(table *strategy.Table, answer *strategy.Assignment, topic int, member int32) bool {
+	owners := table.Owners(answer)
+	for i := table.Base(topic); i < table.Base(topic+1); i++ {
+		if owners[i] == member && table.Keeper(i) == int(member) {
+			return true
+		}
+	}
+	return false
+}
+
+// drawScaleOut returns a group in which the first members own all partitions,
+// and the others are new. Some topics have no classes.
+func drawScaleOut(t *rapid.T) *strategy.Group {
+	g := &strategy.Group{Generation: 2}
+	names := []string{"t", "u", "v", "w"}[:rapid.IntRange(1, 4).Draw(t, "topics")]
+	old := rapid.IntRange(1, 3).Draw(t, "old members")
+	mostCapacity := rapid.SampledFrom([]int32{1, 1, 4}).Draw(t, "most capacity")
+	for m := range old + rapid.IntRange(1, 5).Draw(t, "new members") {
+		capacity := rapid.Int32Range(1, mostCapacity).Draw(t, "capacity")
+		g.Members = append(g.Members, strategy.Member{ID: fmt.Sprint(m), Topics: names, Capacity: capacity})
+	}
+
+	for i, name := range names {
+		owners := rapid.SliceOfN(rapid.IntRange(0, old-1), 1, 20).Draw(t, "owners")
+		topic := strategy.Topic{Name: name, Partitions: int32(len(owners))}
+		if i > 0 && rapid.Bool().Draw(t, "measured") {
+			classes := rapid.SliceOfN(rapid.SampledFrom([]float64{0, 1}), len(owners), len(owners)).Draw(t, "classes")
+			topic.Signals = map[string][]float64{"class": classes}
+		}
+		g.Topics = append(g.Topics, topic)
+		for partition, m := range owners {
+			owned := strategy.TopicPartitions{Topic: name, Partitions: []int32{int32(partition)}}
+			g.Members[m].Owned = append(g.Members[m].Owned, owned)
+		}
+	}
+	return g
+}
+
+// A member whose partitions of a topic all come from one owner has no more of
+// any class than that owner had, whatever the classes are.
+func TestNewMembersGetWorkAndNoUnknownClassGathers(t *testing.T) {
+	property(t, tune.Cases(20_000), func(t *rapid.T) {
+		g := drawScaleOut(t)
+		table, err := strategy.Tabulate(g)
+		if err != nil {
+			t.Fatalf("Tabulate() = %v, want no error", err)
+		}
+		a := sticky.Assignor{Spread: bySignal}
+
+		answer := assign(t, a, g)
+
+		sources := map[[2]int]int{} // by topic and member
+		for i, owner := range table.Owners(&answer) {
+			topic, _ := table.Locate(i)
+			key := [2]int{topic, int(owner)}
+			if source, ok := sources[key]; ok && source != table.Keeper(i) && g.Topics[topic].Signals == nil {
+				t.Fatalf("member %d got partitions of topic %d from %d and %d, want them from one member",
+					owner, topic, source, table.Keeper(i))
+			}
+			sources[key] = table.Keeper(i)
+		}
+		counts := loads(g, &answer)
+		hasCapacity := func(m strategy.Member) bool { return m.Capacity > 1 }
+		if counts[0] == 0 && slices.Max(counts) > 1 && !slices.ContainsFunc(g.Members, hasCapacity) {
+			t.Fatalf("got the counts %v, want no idle member while another has partitions to spare", counts)
+		}
+
+		next := g.Clone()
+		for m := range next.Members {
+			next.Members[m].Owned = answer.Members[next.Members[m].ID]
+		}
+		if again := assign(t, a, next); !reflect.DeepEqual(again.Members, answer.Members) {
+			t.Fatalf("the next rebalance got %v, want %v again", again.Members, answer.Members)
+		}
+	})
+}
+
+func TestScaleOutWithoutClasses(t *testing.T) {
+	for name, c := range map[string]struct {
+		topics, partitions int32
+		capacities         []int32
+		want               []int
+	}{
+		"one topic":         {topics: 1, partitions: 16, capacities: []int32{1, 1, 1, 1}, want: []int{4, 4, 4, 4}},
+		"three members":     {topics: 1, partitions: 16, capacities: []int32{1, 1, 1}, want: []int{4, 4, 8}},
+		"single partitions": {topics: 16, partitions: 1, capacities: []int32{1, 1, 1, 1}, want: []int{4, 4, 4, 4}},
+		"a larger member":   {topics: 1, partitions: 16, capacities: []int32{1, 3}, want: []int{4, 12}},
+	} {
+		g := &strategy.Group{}
+		var names []string
+		for topic := range c.topics {
+			names = append(names, fmt.Sprint("t", topic))
+			g.Topics = append(g.Topics, strategy.Topic{Name: names[topic], Partitions: c.partitions})
+		}
+		for m, capacity := range c.capacities {
+			g.Members = append(g.Members, strategy.Member{ID: fmt.Sprint(m), Topics: names, Capacity: capacity})
+		}
+		a := sticky.Assignor{Spread: bySignal}
+		g.Members[0].Owned = assign(t, a, &strategy.Group{Topics: g.Topics, Members: g.Members[:1]}).Members["0"]
+
+		answer := assign(t, a, g)
+
+		if got := loads(g, &answer); !slices.Equal(got, c.want) {
+			t.Errorf("%s: got the counts %v, want %v", name, got, c.want)
+		}
+	}
 }
 
 // The second round must not find other totals than the first round planned, or

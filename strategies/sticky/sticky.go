@@ -87,10 +87,11 @@ type Assignor struct {
 	// Spread, if not nil, divides each topic into classes, and the assignor
 	// treats each class as PerTopic treats a topic. Declare the signals that
 	// Spread reads with [strategy.WithSignals]. While a topic's classes are not
-	// known, its partitions stay with their owners, and
-	// [strategy.Assignment.Stopped] says so. Those that need a new owner go to
-	// the members with the lowest totals. Spread cannot be combined with
-	// PerTopic, Tolerance, Host, Locality, units or limits.
+	// known, [strategy.Assignment.Stopped] says so, and its partitions move
+	// only to a member that has none of them, all from one other member. Those
+	// that need a new owner go to the members with the lowest totals. Spread
+	// cannot be combined with PerTopic, Tolerance, Host, Locality, units or
+	// limits.
 	Spread Classifier
 	// Within, if not nil, states constraints that rank above all objectives.
 	// Balance and moves stay exact, unless units differ in size or a limit is

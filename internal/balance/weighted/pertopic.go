@@ -1,6 +1,7 @@
 package weighted
 
 import (
+	"cmp"
 	"math"
 	"slices"
 
@@ -9,7 +10,8 @@ import (
 )
 
 // StoppedUnknownClass is the Stopped of a result whose Problem.Spread has an
-// unknown number for a partition that some member may own.
+// unknown number for a partition that some member may own. Hosts compare the
+// text with that of plugins, which may be of an older release.
 const StoppedUnknownClass = "balance: a signal for spread is missing, so partitions stay with their owners"
 
 // RanOut reports whether a result's Stopped means that the solver ran out of
@@ -61,17 +63,35 @@ func (p *Problem) spreadUnknown() bool {
 }
 
 // solveUnknownSpread solves a problem in which some numbers of Spread are not
-// known. Any move of such a partition might put all of a class on one member,
-// so it stays with an owner that may keep it.
+// known. A move of such a partition might put all of a class on one member, so
+// it stays with an owner that may keep it, except as [Problem.shareUnknown]
+// allows.
+func solveUnknownSpread(problem *Problem, options Options) (Result, error) {
+	pools := problem.eligiblePools()
+	even, err := solveAround(problem, pools, problem.partitionHomes(nil), options)
+
+	// Sharing changes the totals, which the known classes may then even out
+	// further. Each turn makes the totals more even, so the loop ends.
+	for err == nil && problem.shareUnknown(pools, even.Owner) && even.Stopped == balance.Complete {
+		even, err = solveAround(problem, pools, even.Owner, options)
+	}
+	if err != nil {
+		return Result{}, err
+	}
+	result := problem.evenResult(even, nil)
+	result.Stopped = StoppedUnknownClass
+	return result, nil
+}
+
+// solveAround leaves each partition of unknown class at its home, if it has one.
 //
 // The partitions that need a new owner are solved together with the known
 // classes. If they were placed first, a cooperative group's second round could
 // place them differently, and then move others to even out the totals again.
-func solveUnknownSpread(problem *Problem, options Options) (Result, error) {
+func solveAround(problem *Problem, eligible []pertopic.Pool, homes []int32, options Options) (balance.Result, error) {
 	var known, free []pertopic.Pool
 	pinned := make([][]int32, problem.Members)
-	homes := problem.partitionHomes(nil)
-	for _, pool := range problem.eligiblePools() {
+	for _, pool := range eligible {
 		var classified, homeless []int32
 		for _, i := range pool.Partitions {
 			switch {
@@ -95,14 +115,62 @@ func solveUnknownSpread(problem *Problem, options Options) (Result, error) {
 		pools = append(pools, pertopic.Pool{Partitions: partitions, Members: []int32{int32(member)}})
 	}
 	pools = slices.Concat(pools, free, pertopic.Split(known, problem.Spread))
+	return pertopic.Solve(&problem.Problem, pools, options.Even.Budget)
+}
 
-	even, err := pertopic.Solve(&problem.Problem, pools, options.Even.Budget)
-	if err != nil {
-		return Result{}, err
+// shareUnknown lets each member that has nothing of a pool take partitions of
+// unknown class from the member that has most of the pool, as far as that evens
+// out their totals. They all come from one member, so the taker has no more of
+// any class than the giver had. It reports whether it has changed an owner.
+func (p *Problem) shareUnknown(pools []pertopic.Pool, owner []int32) (changed bool) {
+	totals := make([]int, p.Members)
+	for _, m := range owner {
+		if m != None {
+			totals[m]++
+		}
 	}
-	result := problem.evenResult(even, nil)
-	result.Stopped = StoppedUnknownClass
-	return result, nil
+	capacity := func(m int32) float64 { return float64(p.CapacityOf(int(m))) }
+	// A member's last partition adds this to Σ total²/capacity, once the member
+	// has so many more.
+	cost := func(m int32, more int) float64 { return float64(2*(totals[m]+more)-1) / capacity(m) }
+
+	held := make([][]int32, p.Members)
+	for _, pool := range pools {
+		if len(pool.Members) == 0 {
+			continue
+		}
+		clear(held)
+		for _, i := range pool.Partitions {
+			held[owner[i]] = append(held[owner[i]], i)
+		}
+
+		readers := pertopic.Readers(&p.Problem, pool.Members)
+		takers := slices.DeleteFunc(slices.Clone(readers), func(m int32) bool { return len(held[m]) > 0 })
+		slices.SortStableFunc(takers, func(a, b int32) int { return cmp.Compare(cost(a, 1), cost(b, 1)) })
+		for _, taker := range takers {
+			giver := slices.MaxFunc(readers, func(a, b int32) int {
+				return cmp.Or(len(held[a])-len(held[b]), cmp.Compare(cost(a, 0), cost(b, 0)))
+			})
+
+			// Neighbors often share a class, so the two members take turns.
+			offered := held[giver]
+			held[giver] = nil
+			for _, i := range offered {
+				isTurn := float64(len(held[taker]))*capacity(giver) <= float64(len(held[giver]))*capacity(taker)
+				if isTurn && math.IsNaN(p.Spread[i]) && cost(taker, 1) < cost(giver, 0) {
+					owner[i] = taker
+					totals[taker]++
+					totals[giver]--
+					changed = true
+				}
+				held[owner[i]] = append(held[owner[i]], i)
+			}
+			if len(held[taker]) == 0 { // the remaining takers have higher totals
+				break
+			}
+		}
+	}
+	return changed
 }
 
 // OptimumPerTopic is like [Optimum], for the objectives of package pertopic.

@@ -95,7 +95,6 @@ const attempts = 3
 
 // Run computes the round's assignment. It returns only errors of r.Assign.
 func (r Planner) Run() (Plan, error) {
-	r.Assign = r.assignWithShares // the method keeps its own copy of r, and so the original function
 	d := r.deploy()
 	if d == nil {
 		return r.withoutRevisions()

@@ -25,7 +25,7 @@ func (r *round) setHealth(id string, health protocol.Health) {
 	r.report(id, func(rollout *protocol.Rollout) { rollout.Health = health })
 }
 
-// spreadWithoutSignal makes the round's assignor leave partitions with their owners.
+// spreadWithoutSignal gives the round an assignor that knows no classes.
 func (r *round) spreadWithoutSignal(t *testing.T) {
 	unknown := sticky.ClassFunc(func(*strategy.Topic) []float64 { return nil })
 	within := strategy.ConstraintsFunc(func(*strategy.Table) strategy.Constraints { return r.within })
@@ -41,8 +41,8 @@ func TestTrialGetsWorkWithoutASignalForSpread(t *testing.T) {
 		patience time.Duration
 		want     string
 	}{
-		"the first trial":   {patience: 1, want: "002112"},
-		"a later trial":     {want: "002112"},
+		"the first trial":   {patience: 1, want: "200111"},
+		"a later trial":     {want: "200111"},
 		"only the eligible": {eligible: func(m, i int) bool { return m != 2 || i != 2 }, want: "000211"},
 	} {
 		r := newRound(t, 6)

@@ -19,7 +19,7 @@ import (
 const MissingMessage = "the assignor reads inputs that are missing here"
 
 // SpreadInput is the missing input of an assignor that could not tell its classes.
-const SpreadInput = "a signal for spread (partitions stay with their owners until it is declared and measured)"
+const SpreadInput = "a signal for spread (classes are not spread until it is declared and measured)"
 
 const (
 	signalPrefix = "signal "
