@@ -43,9 +43,16 @@ type Constrainer interface {
 // ConstraintsFunc adapts a function to a [Constrainer].
 type ConstraintsFunc func(t *Table) Constraints
 
-// Constraints calls f.
+// Constraints calls f. A topic's signal is absent for f while any of its values
+// is an estimate; see [SignalEstimated].
 func (f ConstraintsFunc) Constraints(_ context.Context, t *Table) (Constraints, error) {
-	return f(t), nil
+	measured := *t
+	measured.own.Topics = slices.Clone(t.Group.Topics)
+	measured.Group, measured.own.table = &measured.own, &measured
+	for i := range t.Group.Topics {
+		measured.own.Topics[i] = t.Group.Topics[i].WithoutEstimates()
+	}
+	return f(&measured), nil
 }
 
 // ConstrainerOf returns what states an assignor's constraints, or nil if it

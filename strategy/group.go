@@ -45,7 +45,8 @@ type Topic struct {
 	LeaderRacks []string
 	// Signals holds per-partition measurements by name, such as [SignalLag].
 	// Each list has one value per partition, within ±[MaxWeight]. A signal is
-	// absent if it could not be measured for the topic.
+	// absent if it could not be measured for the topic. Some values may be
+	// estimates; see [SignalEstimated].
 	Signals map[string][]float64
 }
 

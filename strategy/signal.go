@@ -2,6 +2,8 @@ package strategy
 
 import (
 	"context"
+	"maps"
+	"slices"
 	"time"
 )
 
@@ -15,6 +17,28 @@ const (
 	SignalActive = "active"
 	SignalUptime = "uptime" // per member: Member.Uptime
 )
+
+// SignalEstimated precedes the name of a partition signal that the leader could
+// measure for only a part of a topic. The other partitions get the mean as an
+// estimate, and the list with this prefix has a 1 for each of them. An estimate
+// is good enough for a weight, but no constraint should read one; see
+// [Topic.WithoutEstimates].
+const SignalEstimated = "estimated "
+
+// WithoutEstimates returns the topic without the signals that are estimated for
+// one of the given partitions, or for any partition if none is given.
+func (t *Topic) WithoutEstimates(partitions ...int32) Topic {
+	measured := *t
+	for name := range t.Signals {
+		marks := t.Signals[SignalEstimated+name]
+		isMarked := func(partition int32) bool { return marks[partition] != 0 }
+		if len(marks) > 0 && (len(partitions) == 0 || slices.ContainsFunc(partitions, isMarked)) {
+			measured.Signals = maps.Clone(measured.Signals)
+			delete(measured.Signals, name)
+		}
+	}
+	return measured
+}
 
 // Names of the load signals. A member measures these signals if one of its
 // assignors uses at least one. "Work" is measured in seconds of handler time on
@@ -90,7 +114,9 @@ func SignalsOf(a Assignor) []string { return collectNames[SignalUser](a, SignalU
 //     group's timeouts have cut short. If they would move partitions, the leader
 //     then rebalances again, whatever HoldDown is, at most three times in a row.
 //   - Partitions on an unresponsive broker get their topic's average, if at
-//     least half of the topic was measured.
+//     least half of the topic was measured. So do new partitions that a source
+//     does not list yet. Constraints and spread treat such an estimate as
+//     missing; see [SignalEstimated].
 //   - The leader starts no rebalance for signals while it has fewer
 //     measurements than it had for the last assignment.
 //   - If partitions are unassigned because a signal was missing, the leader

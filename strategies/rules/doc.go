@@ -134,9 +134,12 @@
 // partitions of the topic from one owner. The other partitions are spread as
 // usual, and [strategy.Assignment.Stopped] names the cause.
 //
-// If only some brokers fail to respond, the signals are not missing. The group
-// leader gives those brokers' partitions the topic's average lag and rate, and
-// the rule treats the averages as measured; see [strategy.Signals].
+// # Estimates
+//
+// If only a part of a topic is measured, the group leader gives the other
+// partitions the topic's mean; see [strategy.SignalEstimated]. The constraints
+// and spread treat that estimate as a missing signal, for those partitions
+// alone. The other rules read it.
 //
 // # Options
 //

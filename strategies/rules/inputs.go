@@ -163,7 +163,7 @@ func missing(env, variable any, field string) bool {
 		return v.missing(field)
 	case *partitionVariables:
 		// Every environment embeds base, which has this method.
-		topic := env.(interface{ topicOf(string) *strategy.Topic }).topicOf(v.Topic)
+		topic := env.(interface{ currentTopic() *strategy.Topic }).currentTopic()
 		return v.missing(field, topic)
 	case *groupVariables:
 		return field == "uptime" && v.Uptime == 0
@@ -171,7 +171,7 @@ func missing(env, variable any, field string) bool {
 	return false
 }
 
-func (b *base) topicOf(name string) *strategy.Topic { return b.topic(name) }
+func (b *base) currentTopic() *strategy.Topic { return b.topic }
 
 func (v *memberVariables) missing(field string) bool {
 	return field == "instance" && v.Instance == "" || field == "host" && v.Host == "" ||

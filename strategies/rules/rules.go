@@ -178,9 +178,9 @@ func (a *Assignor) Unit(group *strategy.Group, topic *strategy.Topic, partition 
 	defer evaluator.Close()
 	evaluator.OnMisread = func(error) error { return nil } // as in Constraints
 	env := onPartition{Partition: &partitionVariables{}, Group: &groupVariables{}, reports: a.reports}
-	env.topic = func(string) *strategy.Topic { return topic }
+	env.topic = new(topic.WithoutEstimates(partition))
 	evaluator.Attach(&env.Env)
-	env.Partition.set(topic, partition, a.together.LooksAt("partition.signals"))
+	env.Partition.set(env.topic, partition, a.together.LooksAt("partition.signals"))
 	if a.together.LooksAt("group") {
 		env.Group.set(group, false, a.together)
 	}

@@ -30,6 +30,7 @@ type run struct {
 	// The expressions' variables, updated before each evaluation.
 	member      memberVariables
 	partition   partitionVariables
+	topic       strategy.Topic // the partition's topic, as the current rule sees it
 	group       groupVariables
 	onMember    onMember
 	onPartition onPartition
@@ -55,10 +56,7 @@ func newRun(ctx context.Context, a *Assignor, table *strategy.Table) *run {
 
 	// The environments point to the run's variables, so setting those updates
 	// all three.
-	common := base{reports: a.reports, topic: func(name string) *strategy.Topic {
-		n, _ := table.Topic(name)
-		return &table.Group.Topics[n]
-	}}
+	common := base{reports: a.reports, topic: &r.topic}
 	evaluator.Attach(&common.Env)
 	r.onMember = onMember{common, &r.member, &r.group}
 	r.onPartition = onPartition{common, &r.partition, &r.group}
@@ -85,9 +83,15 @@ func (r *run) problem(rules ...func(*weighted.Problem) error) (*weighted.Problem
 	return problem, nil
 }
 
-// setPartition sets the variable partition; see [partitionVariables.set].
-func (r *run) setPartition(topic *strategy.Topic, number int32, signals bool) {
-	r.partition.set(topic, number, signals)
+// setPartition sets the variable partition, for an evaluation of the rule; see
+// [partitionVariables.set]. An estimate is missing for the constraints and for
+// spread.
+func (r *run) setPartition(rule *expression.Program, topic *strategy.Topic, number int32, signals bool) {
+	r.topic = *topic
+	if rule == r.eligible || rule == r.together || rule == r.spread {
+		r.topic = topic.WithoutEstimates(number)
+	}
+	r.partition.set(&r.topic, number, signals)
 	r.evaluator.OuterChanged()
 	r.listDraining(false)
 }

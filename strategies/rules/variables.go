@@ -64,7 +64,7 @@ type groupVariables struct {
 type base struct {
 	expression.Env
 	reports *reports
-	topic   func(name string) *strategy.Topic
+	topic   *strategy.Topic // that of the variable partition
 }
 
 func (b *base) reporting() *reports { return b.reports }

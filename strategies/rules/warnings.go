@@ -69,7 +69,7 @@ func (a *Assignor) markIntended(ctx context.Context, g *strategy.Group, unassign
 		for i := range table.Group.Topics {
 			topic := &table.Group.Topics[i]
 			for partition := range topic.Partitions {
-				evaluation.setPartition(topic, partition, signals)
+				evaluation.setPartition(a.allowUnread, topic, partition, signals)
 				ok, err := evaluation.evaluator.Bool(a.allowUnread, &evaluation.onPartition)
 				if err != nil {
 					return evaluation.partitionError(err)

@@ -13,7 +13,8 @@ import (
 type Classifier interface {
 	// Classes returns a value for each partition of the topic. Partitions with
 	// the same value form a class. An empty list means that the classes are not
-	// known, as when a signal is missing. The rules for Assign apply.
+	// known, as when a signal is missing. A signal is missing here while any of
+	// its values is an estimate. The rules for Assign apply.
 	Classes(topic *strategy.Topic) []float64
 }
 
@@ -36,7 +37,7 @@ func (a Assignor) classes(table *strategy.Table) ([]float64, error) {
 		}
 
 		topic := &table.Group.Topics[t]
-		values := a.Spread.Classes(topic)
+		values := a.Spread.Classes(new(topic.WithoutEstimates()))
 		if len(values) == 0 {
 			values = slices.Repeat([]float64{math.NaN()}, int(topic.Partitions))
 		}

@@ -23,7 +23,8 @@ type Missing struct {
 // An assignor sees a signal for all of a topic's partitions or for none. One
 // unresponsive broker could therefore hide the signal for every topic. To avoid
 // that, missing values are replaced by the topic's mean if at least half are
-// known.
+// known. They are marked, so that no constraint reads them; see
+// [strategy.SignalEstimated].
 func (s *Store) Apply(now Time, group *strategy.Group) []Missing {
 	missing := map[string]*Missing{}
 	miss := func(signal string) *Missing {
@@ -37,21 +38,22 @@ func (s *Store) Apply(now Time, group *strategy.Group) []Missing {
 		topic := &group.Topics[i]
 		topic.Signals = nil
 		for _, name := range s.scope.OfPartitions {
-			list, partly := s.topic(now, name, topic)
+			list, marks := s.topic(now, name, topic)
 			if list == nil {
 				entry := miss(name)
 				entry.Topics = append(entry.Topics, topic.Name)
 				continue
-			}
-			if partly {
-				entry := miss(name)
-				entry.Partly = append(entry.Partly, topic.Name)
 			}
 
 			if topic.Signals == nil {
 				topic.Signals = map[string][]float64{}
 			}
 			topic.Signals[name] = list
+			if slices.Contains(marks, 1) {
+				topic.Signals[strategy.SignalEstimated+name] = marks
+				entry := miss(name)
+				entry.Partly = append(entry.Partly, topic.Name)
+			}
 		}
 	}
 
@@ -81,15 +83,15 @@ func (s *Store) Apply(now Time, group *strategy.Group) []Missing {
 }
 
 // topic returns a signal's values for a topic, with the mean in place of those
-// that are unknown or stale, and reports whether there were such. It returns
+// that are unknown or stale, and a mark of 1 for each of those. It returns
 // nil if fewer than half are known, as the values would then be mostly a guess.
-func (s *Store) topic(now Time, signal string, t *strategy.Topic) (list []float64, partly bool) {
+func (s *Store) topic(now Time, signal string, t *strategy.Topic) (list, marks []float64) {
 	readings := s.partitions[signal][t.Name]
 	if len(readings) != int(t.Partitions) { // it was never measured, or with another partition count
-		return nil, false
+		return nil, nil
 	}
 
-	list = make([]float64, len(readings))
+	list, marks = make([]float64, len(readings)), make([]float64, len(readings))
 	known, mean := 0, 0.0
 	for _, r := range readings {
 		if s.fresh(now, r) {
@@ -99,16 +101,16 @@ func (s *Store) topic(now Time, signal string, t *strategy.Topic) (list []float6
 	}
 
 	if 2*known < len(readings) {
-		return nil, false
+		return nil, nil
 	}
 
 	for p, r := range readings {
 		list[p] = r.value
 		if !s.fresh(now, r) {
-			list[p] = mean
+			list[p], marks[p] = mean, 1
 		}
 	}
-	return list, known < len(readings)
+	return list, marks
 }
 
 // Worse reports whether a signal value that used to be present is now missing.
