@@ -11,6 +11,7 @@ import (
 	"github.com/assignkit/assignkit/consumer/internal/loadreport"
 	"github.com/assignkit/assignkit/consumer/internal/meter"
 	"github.com/assignkit/assignkit/internal/group/workload"
+	"github.com/assignkit/assignkit/internal/host"
 	"github.com/assignkit/assignkit/internal/host/signals"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -87,10 +88,10 @@ const loadTrouble = "load"
 // measuresLoad reports whether the member is to measure its load.
 func (c *Config) measuresLoad() bool { return c.MeasureLoad || c.usesLoad }
 
-// checkLoad records whether any assignor uses a load signal. It ignores an
-// assignor's panic. The same panic occurs again when the member leads the
-// group, and is reported then.
-func (c *Config) checkLoad() {
+// checkSignals records whether any assignor uses a load signal, and refuses one
+// that needs a signal without a source. It ignores an assignor's panic. The
+// same panic occurs again when the member leads the group, and is reported then.
+func (c *Config) checkSignals() (err error) {
 	// A signal that the application measures itself needs no load meter.
 	replaced := func(name string) bool {
 		return slices.ContainsFunc(c.Signals.Measure, func(s Signal) bool { return s.Name == name })
@@ -98,12 +99,17 @@ func (c *Config) checkLoad() {
 
 	for _, a := range c.Assignors {
 		_ = enterCode(func() error {
-			for _, name := range strategy.SignalsOf(a) {
+			names := strategy.SignalsOf(a)
+			for _, name := range names {
 				c.usesLoad = c.usesLoad || workload.IsSignal(name) && !replaced(name)
+			}
+			if refusal := host.CheckSources(a, names, c.Signals.Measure); refusal != nil {
+				err = fmt.Errorf("consumer: %w", refusal)
 			}
 			return nil
 		})
 	}
+	return err
 }
 
 // A loadWiring holds the components that measure load. All are nil if the

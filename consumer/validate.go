@@ -63,7 +63,7 @@ func (c *Config) validate() error {
 	// Other durations' defaults depend on RebalanceTimeout, and on whether an
 	// assignor uses load signals.
 	c.RebalanceTimeout = cmp.Or(c.RebalanceTimeout, defaultRebalanceTimeout)
-	c.checkLoad()
+	errs = append(errs, c.checkSignals())
 	errs = append(errs, c.validateSignals())
 	c.HeartbeatInterval = cmp.Or(c.HeartbeatInterval, c.defaultHeartbeat())
 	errs = append(errs, c.checkDurations(true)...)
@@ -86,7 +86,7 @@ func (c *Config) validate() error {
 }
 
 // defaultHeartbeat returns the default of HeartbeatInterval. Call it after
-// checkLoad.
+// checkSignals.
 func (c *Config) defaultHeartbeat() time.Duration {
 	thirdOfSession := max(cmp.Or(c.SessionTimeout, defaultSessionTimeout)/3, time.Millisecond)
 	switch {

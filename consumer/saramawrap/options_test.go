@@ -56,6 +56,10 @@ func TestConstructorsRefuseBadOptions(t *testing.T) {
 			options: options{Assignors: []strategy.Assignor{strategy.Fallback(one[0], load.Assignor{})}},
 			want:    "needs the signal load_",
 		},
+		"a signal without a source": {
+			options: options{Assignors: r.newPolicy("partition.signals.closed == 0").member("").Assignors},
+			want:    "needs the signal closed: no function measures this signal; add one to the option Signals.Measure",
+		},
 		"instance ids": {
 			options: options{Assignors: r.newPolicy(`member.instance != ""`).member("").Assignors},
 			adjust:  func(c *sarama.Config) { c.Version = sarama.V2_3_0_0 },

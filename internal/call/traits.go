@@ -57,6 +57,9 @@ type Traits struct {
 	// PrefersRacks reports whether the assignor reads the racks of partitions at
 	// most for locality, so that an assignment without them is still right.
 	PrefersRacks func() bool
+	// NeedsSignal reports whether a constraint or a class fails in every group
+	// that lacks the signal.
+	NeedsSignal func(signal string) bool
 	// MarkIntended marks the partitions that a constrainer means to leave
 	// unread. It gets a *strategy.Group and a []strategy.Unassigned.
 	MarkIntended func(ctx context.Context, group, unassigned any) error

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"maps"
 	"reflect"
 	"slices"
 	"strings"
@@ -129,6 +130,7 @@ type Program struct {
 
 	optional map[string]bool // paths that are tested for nil
 	required map[string]bool // see [Program.Requires]
+	needed   []string        // see [Program.FailsWithout]
 	literals func() []Literal
 
 	thresholds map[string][]float64 // per path, the number in each comparison with one
@@ -172,7 +174,7 @@ func Compile(source string, opts Options) (program *Program, err error) {
 		reads: map[string]int{}, inner: map[string]int{}, through: map[string]int{}, hosts: map[string]Function{},
 		optional: map[string]bool{}, declared: map[string]bool{}, seen: map[ast.Node]bool{},
 		guarded: map[string]bool{}, bare: map[ast.Node]string{}, fromText: opts.fromText(),
-		thresholds: map[string][]float64{},
+		thresholds: map[string][]float64{}, needed: map[ast.Node]string{},
 	}
 	var compiled *vm.Program
 	var reading *reader
@@ -215,6 +217,7 @@ func Compile(source string, opts Options) (program *Program, err error) {
 		reads: visitor.reads, inner: visitor.inner, through: visitor.through, optional: visitor.optional,
 		literals:   sync.OnceValue(func() []Literal { return findLiterals(lowered) }),
 		required:   required,
+		needed:     slices.Sorted(maps.Values(visitor.needed)),
 		thresholds: visitor.thresholds,
 		bareCount:  visitor.bareCount,
 	}, nil
@@ -266,6 +269,10 @@ func (p *Program) Optional(path string) bool { return p.optional[path] }
 // Requires reports whether the expression reads exactly this path somewhere
 // without ??, and never tests its presence. A computed key counts for its map.
 func (p *Program) Requires(path string) bool { return p.required[path] }
+
+// FailsWithout reports whether every evaluation reads the field or map entry of
+// that name as a value of [Options.Measured], and so fails if it is absent.
+func (p *Program) FailsWithout(name string) bool { return slices.Contains(p.needed, name) }
 
 // checkNesting limits the depth of brackets before the recursive parser runs.
 func checkNesting(source string, at Position) *Error {

@@ -243,6 +243,10 @@ func (o Options) lookup(x ...any) (any, error) {
 // It must follow the walk of [missing], which finds the reads with a default.
 func (o Options) requireMeasured(g *guard) visitFunc {
 	return func(slot *ast.Node) {
+		for _, part := range skippable(*slot) {
+			ast.Walk(&part, visitFunc(func(n *ast.Node) { delete(g.needed, *n) }))
+		}
+
 		node, ok := (*slot).(*ast.MemberNode)
 		read, isBare := g.bare[*slot]
 		if !ok || !isBare || o.Measured == nil || read != "" && g.guarded[read] {
@@ -254,8 +258,24 @@ func (o Options) requireMeasured(g *guard) visitFunc {
 			name := measuredName + node.Type().Kind().String()
 			*slot = call(name, node, node.Node, node.Property, &ast.IdentifierNode{Value: "$env"})
 			(*slot).SetNature(*node.Nature())
+			g.needed[*slot] = cmp.Or(field, &ast.StringNode{}).Value
 		}
 	}
+}
+
+// skippable returns the parts of a node that an evaluation may skip.
+func skippable(n ast.Node) []ast.Node {
+	switch node := n.(type) {
+	case *ast.BinaryNode:
+		if slices.Contains([]string{"&&", "and", "||", "or", "??"}, node.Operator) {
+			return []ast.Node{node.Right}
+		}
+	case *ast.ConditionalNode:
+		return []ast.Node{node.Exp1, node.Exp2}
+	case *ast.PredicateNode:
+		return []ast.Node{node.Node}
+	}
+	return nil
 }
 
 // measured is like [Options.lookup], but fails for an absent value.

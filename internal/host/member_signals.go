@@ -3,8 +3,12 @@ package host
 import (
 	"errors"
 	"fmt"
+	"slices"
 
+	"github.com/assignkit/assignkit/internal/call"
 	"github.com/assignkit/assignkit/internal/group/workload"
+	"github.com/assignkit/assignkit/internal/host/describe"
+	"github.com/assignkit/assignkit/strategy"
 )
 
 var errUntimed = errors.New("only packages consumer and saramagroup can measure the load signals; " +
@@ -22,13 +26,39 @@ func (m *Member) whyNoLoad() error {
 // Collector returns the member's collector, or nil without [Options.Signals].
 func (m *Member) Collector() *Collector { return m.collector }
 
-// checkSignals refuses an assignor that needs a load signal which the client can
-// never measure, unless the application measures that signal itself.
+// checkSignals refuses an assignor that needs one of the named signals, if the
+// member can never measure it. A client that measures nothing refuses none, as
+// its user could not add a source.
 func (h *Host) checkSignals(names []string) error {
 	c := h.Member.collector
+	if c == nil {
+		return nil
+	}
 	for _, name := range names {
-		if c != nil && !h.Member.opts.Native && workload.IsSignal(name) && c.custom[name] == nil {
+		if !h.Member.opts.Native && workload.IsSignal(name) && c.custom[name] == nil {
 			return fmt.Errorf("assignor %s needs the signal %s: %w", h.Name(), name, errUntimed)
+		}
+	}
+	return CheckSources(h.Chain, names, c.opts.Signals.Measure)
+}
+
+// CheckSources refuses an assignor whose constraints or classes always read one
+// of the named signals, unless that is built in or among those to measure. Any
+// member may lead, so it does not help if other members have a source.
+func CheckSources(a strategy.Assignor, names []string, measure []strategy.Signal) error {
+	for _, name := range names {
+		isSource := func(s strategy.Signal) bool { return s.Name == name }
+		isBuiltIn := name == strategy.SignalLag || name == strategy.SignalRate || workload.IsSignal(name)
+		isMeasured := isBuiltIn || slices.ContainsFunc(measure, isSource)
+
+		// A wrapper that supplies signals itself states its own constraints.
+		needs := func(link describe.Link) bool {
+			traits := call.TraitsOf(strategy.ConstrainerOf(link.Assignor))
+			return traits.NeedsSignal != nil && traits.NeedsSignal(name)
+		}
+		if !isMeasured && slices.ContainsFunc(describe.Assignor(a).Links, needs) {
+			return fmt.Errorf("assignor %s needs the signal %s: %w, or give the signal a default in the rules with ??",
+				a.Name(), name, errUnmeasured)
 		}
 	}
 	return nil

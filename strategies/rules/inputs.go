@@ -145,6 +145,11 @@ var (
 	_ strategy.SignalUser = (*File)(nil)
 )
 
+// needsSignal implements [call.Traits.NeedsSignal].
+func (a *Assignor) needsSignal(signal string) bool {
+	return slices.ContainsFunc(a.programs(), func(p *expression.Program) bool { return p.FailsWithout(signal) })
+}
+
 // isSignal reports whether a field or map entry is a signal that a constraint
 // must not guess. partition.active and the uptimes are left out: they are
 // defined for a partition or member that reports nothing. So is partition.rate,

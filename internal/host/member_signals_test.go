@@ -1,0 +1,118 @@
+package host_test
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/assignkit/assignkit/internal/host"
+	"github.com/assignkit/assignkit/strategies/rules"
+	"github.com/assignkit/assignkit/strategies/sticky"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+func parseRules(t *testing.T, text string) *rules.Assignor {
+	t.Helper()
+	policy, err := rules.Parse("rules.yaml", []byte("name: test\n"+text))
+	if err != nil {
+		t.Fatalf("Parse(%q) = %v, want no error", text, err)
+	}
+	return policy
+}
+
+// measuring returns the options of a member that has a collector.
+func measuring(measure ...strategy.Signal) host.Options {
+	options := quiet
+	options.Signals = &strategy.Signals{
+		Measure: measure, Interval: time.Second, Timeout: time.Second, MaxAge: 2 * time.Second, HoldDown: -1,
+	}
+	return options
+}
+
+// ofTopics returns a signal whose source lists only the named topics.
+func ofTopics(name string, listed ...string) strategy.Signal {
+	partitions := func(_ context.Context, topics []strategy.Topic) (map[string][]float64, error) {
+		values := map[string][]float64{}
+		for _, topic := range topics {
+			if slices.Contains(listed, topic.Name) {
+				values[topic.Name] = make([]float64, topic.Partitions)
+			}
+		}
+		return values, nil
+	}
+	return strategy.Signal{Name: name, Partitions: partitions}
+}
+
+func TestMemberRefusesRulesThatNeedASignalWithoutASource(t *testing.T) {
+	for text, signal := range map[string]string{
+		"spread: partition.active":                                             "active",
+		"spread: partition.signals.size > 1":                                   "size",
+		"eligible: partition.signals.size == 0":                                "size",
+		`eligible: partition.signals.size == 0 || member.labels.tier == "big"`: "size",
+		"eligible: (partition.signals.other ?? 0) < partition.signals.size":    "size",
+		"eligible: let size = partition.signals.size; size == 0":               "size",
+		"together: partition.signals.size":                                     "size",
+		"limit: member.signals.size":                                           "size",
+	} {
+		policy := parseRules(t, text)
+		for _, a := range []strategy.Assignor{
+			policy, strategy.Cooperative(policy), strategy.Fallback(sticky.Assignor{}, policy),
+			sticky.Assignor{Within: policy},
+		} {
+			_, err := host.NewBlocking(measuring(), a)
+
+			if err == nil || !strings.Contains(err.Error(), signal) || !strings.Contains(err.Error(), "Signals.Measure") {
+				t.Errorf("NewBlocking(%T, %s) = %v, want an error that names %s and the fix", a, text, err, signal)
+			}
+		}
+
+		if _, err := host.NewBlocking(measuring(ofTopics(signal)), policy); err != nil {
+			t.Errorf("NewBlocking(%s) with a source = %v, want no error", text, err)
+		}
+		if _, err := host.NewBlocking(quiet, policy); err != nil {
+			t.Errorf("NewBlocking(%s) in a client that measures nothing = %v, want no error", text, err)
+		}
+	}
+}
+
+// supplying is a wrapper that would add signals of its own to the group.
+type supplying struct {
+	strategy.Assignor
+	strategy.ConstraintsFunc
+}
+
+func (s supplying) Unwrap() strategy.Assignor { return s.Assignor }
+
+func TestMemberAcceptsPoliciesThatCanDoWithoutASource(t *testing.T) {
+	assignors := map[string]strategy.Assignor{
+		"a declaration in Go": strategy.WithSignals(sticky.Assignor{}, "size"),
+		"a wrapper":           supplying{Assignor: parseRules(t, "eligible: partition.signals.size == 0")},
+	}
+	for _, text := range []string{
+		"spread: partition.active ?? true",
+		"spread: partition.rate > 1",
+		`spread: partition.topic == "traces" && partition.active`,
+		"eligible: partition.active",
+		"eligible: partition.lag < 10",
+		"eligible: (partition.signals.size ?? 0) == 0",
+		"eligible: (partition.lag ?? partition.signals.size) == 0",
+		"eligible: let size = partition.signals.size; (size ?? 0) == 0",
+		`eligible: number(partition.signals, "size", 0) == 0`,
+		"eligible: partition.signals.size == nil || partition.signals.size == 0",
+		`eligible: partition.topic != "orders" or partition.signals.size == 0`,
+		`eligible: 'group.name == "billing" ? partition.signals.size == 0 : true'`,
+		"eligible: all(partition.racks, partition.signals.size == 0)",
+		"weight: partition.signals.size",
+		"capacity: member.signals.size",
+	} {
+		assignors[text] = parseRules(t, text)
+	}
+
+	for name, a := range assignors {
+		if _, err := host.NewBlocking(measuring(), a); err != nil {
+			t.Errorf("NewBlocking(%s) = %v, want no error", name, err)
+		}
+	}
+}
