@@ -18,7 +18,8 @@ const (
 
 // InputOptional precedes the name of a label, or "signal NAME", that an
 // assignor has a default for. The client that runs the assignor then warns only
-// if it can never supply that input.
+// if it can never supply that input, and a signal's source may leave out topics
+// or members.
 const InputOptional = "optional "
 
 // InputUser is an optional interface for an [Assignor] that needs inputs, such

@@ -168,7 +168,9 @@ type Signals struct {
 // The context ends when the result would be too late or is no longer needed. If
 // the function keeps running after that, it is not called again until it has
 // returned. Errors, panics and invalid values are logged, and the last good
-// values are used until they are older than MaxAge.
+// values are used until they are older than MaxAge. The function may leave out
+// topics or members. That counts as a failure only if the assignor needs their
+// values and has no default; see [InputOptional].
 type Signal struct {
 	Name string // the name that assignors use, such as [SignalActive]
 

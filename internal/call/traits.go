@@ -60,6 +60,9 @@ type Traits struct {
 	// NeedsSignal reports whether a constraint or a class fails in every group
 	// that lacks the signal.
 	NeedsSignal func(signal string) bool
+	// LacksSignal reports whether the policy reads a value of the signal that a
+	// *strategy.Group lacks, and has no default for it.
+	LacksSignal func(ctx context.Context, group any, signal string) bool
 	// MarkIntended marks the partitions that a constrainer means to leave
 	// unread. It gets a *strategy.Group and a []strategy.Unassigned.
 	MarkIntended func(ctx context.Context, group, unassigned any) error

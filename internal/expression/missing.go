@@ -282,6 +282,7 @@ func skippable(n ast.Node) []ast.Node {
 func (o Options) measured(x ...any) (any, error) {
 	value, err := o.lookup(x...)
 	if value == nil {
+		evaluatorOf(x[2]).Unmeasured[fmt.Sprint(x[1])] = true
 		return nil, fmt.Errorf("%v %w", x[1], ErrUnmeasured)
 	}
 	return value, err

@@ -3,8 +3,11 @@ package host
 import (
 	"context"
 	"errors"
+	"slices"
 	"sync/atomic"
 
+	"github.com/assignkit/assignkit/internal/call"
+	"github.com/assignkit/assignkit/internal/host/describe"
 	"github.com/assignkit/assignkit/internal/host/signals"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -84,7 +87,34 @@ func (c *Collector) measureCustom(
 			err = c.store.PutTopics(c.now(), signal.Name, byPartition)
 		}
 	})
+	if errors.Is(err, signals.ErrLeftOut) && !c.lacks(ctx, signal.Name) {
+		return nil
+	}
 	return err
+}
+
+// lacks reports whether the assignor has no default for a value that the
+// signal's source has left out. A source may do that on purpose.
+func (c *Collector) lacks(ctx context.Context, signal string) bool {
+	c.mu.Lock()
+	assignor := c.assignor
+	group := &strategy.Group{
+		Name: assignor.group, Topics: slices.Clone(c.scope.Topics), Members: slices.Clone(c.scope.Members),
+	}
+	c.store.Apply(c.now(), group)
+	c.mu.Unlock()
+
+	lacks := true
+	h := assignor.host
+	h.Contain("listing an assignor's inputs", func() {
+		traits := describe.Trait(h.Chain, func(t call.Traits) bool { return t.LacksSignal != nil })
+		if traits.LacksSignal != nil {
+			lacks = traits.LacksSignal(ctx, group, signal)
+		} else {
+			lacks = !slices.Contains(strategy.InputsOf(h.Chain), strategy.InputOptional+"signal "+signal)
+		}
+	})
+	return lacks
 }
 
 // giveUp abandons the running call of the signal's function, and returns the

@@ -38,6 +38,7 @@ var (
 type hostedAssignor struct {
 	host  *Host
 	watch *edit.Watch
+	group string // its name
 }
 
 func (a hostedAssignor) signals() []string { return a.host.Signals(a.watch) }

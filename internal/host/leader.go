@@ -242,7 +242,9 @@ func (r *Result) Lead(rebalance Rebalance) *edit.Lead {
 	return lead
 }
 
-func (r *Result) assignor() hostedAssignor { return hostedAssignor{r.host, r.request.Watch} }
+func (r *Result) assignor() hostedAssignor {
+	return hostedAssignor{r.host, r.request.Watch, r.request.Group.Name}
+}
 
 // roundOf returns a round for g, which remembers nothing and reports no failure,
 // as in a dry run.

@@ -5,9 +5,13 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
+	"github.com/assignkit/assignkit/internal/group/protocol"
+	"github.com/assignkit/assignkit/internal/group/rejoin"
 	"github.com/assignkit/assignkit/internal/host"
+	"github.com/assignkit/assignkit/internal/testkit/tune"
 	"github.com/assignkit/assignkit/strategies/rules"
 	"github.com/assignkit/assignkit/strategies/sticky"
 	"github.com/assignkit/assignkit/strategy"
@@ -114,5 +118,64 @@ func TestMemberAcceptsPoliciesThatCanDoWithoutASource(t *testing.T) {
 		if _, err := host.NewBlocking(measuring(), a); err != nil {
 			t.Errorf("NewBlocking(%s) = %v, want no error", name, err)
 		}
+	}
+}
+
+// optional declares a default for the signal size.
+type optional struct{ sticky.Assignor }
+
+func (optional) Inputs() []string { return []string{strategy.InputOptional + "signal size"} }
+
+// The sources list the topic t, but neither the topic u nor any member.
+func TestLeftOutValuesFailOnlyIfThePolicyLacksThem(t *testing.T) {
+	noMembers := func(context.Context, []strategy.Member) (map[string]float64, error) { return map[string]float64{}, nil }
+	sources := []strategy.Signal{ofTopics("size", "t"), ofTopics("active", "t"), {Name: "cpu", Members: noMembers}}
+	for name, c := range map[string]struct {
+		assignor strategy.Assignor // the default has the name as its rules
+		want     string
+	}{
+		"eligible: partition.signals.size == 0":                            {want: "size"},
+		"eligible: (partition.signals.size ?? 0) == 0":                     {},
+		`eligible: partition.topic != "t" || partition.signals.size == 0`:  {},
+		`eligible: partition.topic != "u" || partition.signals.size == 0`:  {want: "size"},
+		`eligible: group.name != "g" || partition.signals.size == 0`:       {want: "size"},
+		"eligible: (partition.signals.size ?? 0) < member.signals.cpu":     {want: "cpu"},
+		"eligible: partition.active":                                       {},
+		"together: partition.signals.size":                                 {want: "size"},
+		"limit: member.signals.cpu":                                        {want: "cpu"},
+		"limit: member.signals.cpu ?? 9":                                   {},
+		"spread: partition.active":                                         {want: "active"},
+		"spread: partition.active ?? true":                                 {},
+		`spread: partition.topic == "t" && partition.active`:               {},
+		"weight: partition.signals.size":                                   {want: "size"},
+		`weight: number(partition.signals, "size", 1)`:                     {},
+		"weight: partition.signals.size\neligible: partition.topic != 'u'": {},
+		"prefer: partition.signals.size":                                   {want: "size"},
+		"capacity: member.signals.cpu":                                     {want: "cpu"},
+		"capacity: member.signals.cpu ?? 1":                                {},
+
+		"in Go":                 {assignor: strategy.WithSignals(sticky.Assignor{}, "size"), want: "size"},
+		"in Go, with a default": {assignor: strategy.WithSignals(optional{}, "size")},
+	} {
+		tune.Bubble(t, func(t *testing.T) {
+			if c.assignor == nil {
+				c.assignor = parseRules(t, name)
+			}
+			h, err := newHost(strategy.Cooperative(c.assignor), measuring(sources...))
+			if err != nil {
+				t.Fatalf("%s: NewBlocking() = %v, want no error", name, err)
+			}
+			defer h.Member.Stop()
+			h.Member.Attach(host.Client{Rebalance: func(int32, rejoin.Cause, string) {}})
+			join := h.Decode([]protocol.JoinMember{member("a", h.JoinData(host.Joining{}), "t", "u")})
+			topics := []strategy.Topic{{Name: "t", Partitions: 2}, {Name: "u", Partitions: 2}}
+
+			_, err = h.Lead(t.Context(), request(join, topics...))
+			synctest.Wait()
+
+			if got := strings.Join(h.Member.Collector().Failing(), " "); err != nil || got != c.want {
+				t.Errorf("%s: Failing() = %q (%v), want %q", name, got, err, c.want)
+			}
+		})
 	}
 }

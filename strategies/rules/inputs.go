@@ -1,6 +1,7 @@
 package rules
 
 import (
+	"context"
 	"reflect"
 	"slices"
 	"strings"
@@ -148,6 +149,26 @@ var (
 // needsSignal implements [call.Traits.NeedsSignal].
 func (a *Assignor) needsSignal(signal string) bool {
 	return slices.ContainsFunc(a.programs(), func(p *expression.Program) bool { return p.FailsWithout(signal) })
+}
+
+// lacksSignal implements [call.Traits.LacksSignal]. It evaluates the rules,
+// because they may read the signal for only some topics or members.
+func (a *Assignor) lacksSignal(ctx context.Context, group any, signal string) bool {
+	table, err := strategy.Tabulate(group.(*strategy.Group))
+	if err != nil {
+		return true
+	}
+	r := newRun(ctx, a, table)
+	defer r.evaluator.Close()
+	r.lenient = true
+	_, err = r.problem(r.eligibility, r.units, r.limits, r.spreadClasses)
+
+	// The remaining rules do not fail without a signal.
+	readsAsZero := func(rule *expression.Program) bool {
+		return rule != nil && (rule.Needs("member.signals."+signal) || rule.Needs("partition.signals."+signal))
+	}
+	return err != nil || r.evaluator.Unmeasured[signal] || readsAsZero(a.capacity) || readsAsZero(a.prefer) ||
+		a.weight != nil && slices.Contains(r.unmeasured(), signal)
 }
 
 // isSignal reports whether a field or map entry is a signal that a constraint

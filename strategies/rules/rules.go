@@ -204,7 +204,7 @@ func (a *Assignor) problem(ctx context.Context, t *strategy.Table) (*weighted.Pr
 // HostTraits is for this module's own use.
 func (a *Assignor) HostTraits() call.Traits {
 	return call.Traits{
-		KeepsConstraints: true, NamedTopics: a.namedTopics, NeedsSignal: a.needsSignal,
+		KeepsConstraints: true, NamedTopics: a.namedTopics, NeedsSignal: a.needsSignal, LacksSignal: a.lacksSignal,
 		PrefersRacks: func() bool { return !a.reads(strategy.InputRacks) && !a.reads(strategy.InputLeaderRacks) },
 		MarkIntended: func(ctx context.Context, group, unassigned any) error {
 			return a.markIntended(ctx, group.(*strategy.Group), unassigned.([]strategy.Unassigned))
@@ -216,8 +216,11 @@ func (a *Assignor) HostTraits() call.Traits {
 func (f *File) HostTraits() call.Traits {
 	return call.Traits{
 		KeepsConstraints: true, LogTo: f.LogTo, Policy: filePolicy{f},
-		NamedTopics:  func() []string { return f.latest().namedTopics() },
-		NeedsSignal:  func(signal string) bool { return f.latest().needsSignal(signal) },
+		NamedTopics: func() []string { return f.latest().namedTopics() },
+		NeedsSignal: func(signal string) bool { return f.latest().needsSignal(signal) },
+		LacksSignal: func(ctx context.Context, group any, signal string) bool {
+			return f.rulesFor(ctx).lacksSignal(ctx, group, signal)
+		},
 		PrefersRacks: func() bool { return f.latest().HostTraits().PrefersRacks() },
 		MarkIntended: func(ctx context.Context, group, unassigned any) error {
 			return call.MarkIntended(ctx, f.rulesFor(ctx), group, unassigned)

@@ -15,8 +15,7 @@ func (r *run) weights(problem *weighted.Problem) error {
 	if r.weight == nil {
 		return nil
 	}
-	lacksSignal := r.unmeasured()
-	if lacksSignal {
+	if missing := r.unmeasured(); len(missing) > 0 {
 		return nil
 	}
 
@@ -53,12 +52,12 @@ func (r *run) weights(problem *weighted.Problem) error {
 	return nil
 }
 
-// unmeasured reports whether any topic lacks a signal that the weight rule
-// needs, and logs a warning if so. Topics with and without the signal cannot be
+// unmeasured returns the signals that the weight rule needs and a topic lacks,
+// and logs a warning for each. Topics with and without the signal cannot be
 // compared, so the caller then ignores the rule. A topic that lacks
 // [strategy.Topic.Weights] only causes a warning, and its partition.weight is
 // 1.
-func (r *run) unmeasured() (missing bool) {
+func (r *run) unmeasured() (missing []string) {
 	signals, weights := r.needed()
 	for i := range r.table.Group.Topics {
 		topic := &r.table.Group.Topics[i]
@@ -73,7 +72,7 @@ func (r *run) unmeasured() (missing bool) {
 		}
 		for _, name := range signals {
 			if len(topic.Signals[name]) == 0 {
-				missing = true
+				missing = append(missing, name)
 				r.reports.once("signal "+name+" unknown",
 					"topic lacks a signal that the weight rule needs; all partitions of all topics count as 1",
 					slog.String("signal", name), slog.String("topic", topic.Name))

@@ -1,6 +1,7 @@
 package signals
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -178,6 +179,10 @@ var (
 	errLength = errors.New("expected one value per partition")
 )
 
+// ErrLeftOut is wrapped by the error of a measurement whose values are all
+// valid, but which leaves out topics or members.
+var ErrLeftOut = errors.New("no values")
+
 // check refuses a value that would make an assignor's group invalid.
 func check(x float64) error {
 	if math.IsNaN(x) || x < -strategy.MaxWeight || x > strategy.MaxWeight {
@@ -209,20 +214,20 @@ func (s *Store) list(signal, topic string) []reading {
 
 // PutTopics stores the values of whole topics, ignoring those outside the
 // scope, which may have changed during the measurement. The error names invalid
-// and missing topics, which keep their earlier values. The others are still
-// stored.
+// topics, or else missing ones. Both keep their earlier values. The others are
+// still stored.
 func (s *Store) PutTopics(now Time, signal string, values map[string][]float64) error {
 	if !slices.Contains(s.scope.OfPartitions, signal) {
 		return nil
 	}
 
-	var errs []error
+	var errs, leftOut []error
 	for i := range s.scope.Topics {
 		t := &s.scope.Topics[i]
 		list, ok := values[t.Name]
 		switch invalid := slices.IndexFunc(list, func(x float64) bool { return check(x) != nil }); {
 		case !ok:
-			errs = append(errs, fmt.Errorf("no values for topic %s", t.Name))
+			leftOut = append(leftOut, fmt.Errorf("%w for topic %s", ErrLeftOut, t.Name))
 		case len(list) != int(t.Partitions):
 			errs = append(errs, fmt.Errorf("%d numbers for the %d partitions of topic %s: %w",
 				len(list), t.Partitions, t.Name, errLength))
@@ -235,31 +240,31 @@ func (s *Store) PutTopics(now Time, signal string, values map[string][]float64) 
 			}
 		}
 	}
-	return errors.Join(few(errs)...)
+	return cmp.Or(errors.Join(few(errs)...), errors.Join(few(leftOut)...))
 }
 
 // PutMembers stores the values of members, ignoring those outside the scope,
-// which may have changed during the measurement. The error names invalid values
-// and missing members. The others are still stored.
+// which may have changed during the measurement. The error names invalid values,
+// or else missing members. The others are still stored.
 func (s *Store) PutMembers(now Time, signal string, values map[string]float64) error {
 	if !slices.Contains(s.scope.OfMembers, signal) {
 		return nil
 	}
 
-	var errs []error
+	var errs, leftOut []error
 	for i := range s.scope.Members {
 		id := s.scope.Members[i].ID
 		x, ok := values[id]
 		switch err := check(x); {
 		case !ok:
-			errs = append(errs, fmt.Errorf("no value for member %s", id))
+			leftOut = append(leftOut, fmt.Errorf("%w for member %s", ErrLeftOut, id))
 		case err != nil:
 			errs = append(errs, fmt.Errorf("member %s: %w", id, err))
 		default:
 			s.members[signal][id] = reading{x, now, true}
 		}
 	}
-	return errors.Join(few(errs)...)
+	return cmp.Or(errors.Join(few(errs)...), errors.Join(few(leftOut)...))
 }
 
 // few truncates a list of errors, which may cover thousands of topics or

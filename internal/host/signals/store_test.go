@@ -160,9 +160,11 @@ func TestBadAnswers(t *testing.T) {
 		t.Errorf("a topic is not there: %v", err)
 	}
 	err := s.PutMembers(0, "cpu", map[string]float64{"a": math.NaN()})
-	if _, cpu, _ := shown(s, 0); !errors.Is(err, errNumber) ||
-		!strings.Contains(err.Error(), "no value for member b") || len(cpu) > 0 {
-		t.Errorf("%v, cpu %v", err, cpu)
+	if _, cpu, _ := shown(s, 0); !errors.Is(err, errNumber) || errors.Is(err, ErrLeftOut) || len(cpu) > 0 {
+		t.Errorf("got %v and the cpu %v, want only the invalid value as an error, and no cpu", err, cpu)
+	}
+	if err := s.PutMembers(0, "cpu", map[string]float64{"a": 1}); !errors.Is(err, ErrLeftOut) {
+		t.Errorf("PutMembers() without b = %v, want ErrLeftOut", err)
 	}
 	many := Scope{OfPartitions: []string{"lag"}}
 	for range 1000 {
