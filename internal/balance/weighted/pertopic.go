@@ -83,7 +83,7 @@ func solveUnknownSpread(problem *Problem, options Options) (Result, error) {
 	return result, nil
 }
 
-// solveAround leaves each partition of unknown class at its home, if it has one.
+// solveAround leaves each partition of unknown class at its home, if any.
 //
 // The partitions that need a new owner are solved together with the known
 // classes. If they were placed first, a cooperative group's second round could
@@ -130,8 +130,8 @@ func (p *Problem) shareUnknown(pools []pertopic.Pool, owner []int32) (changed bo
 		}
 	}
 	capacity := func(m int32) float64 { return float64(p.CapacityOf(int(m))) }
-	// A member's last partition adds this to Σ total²/capacity, once the member
-	// has so many more.
+	// A member's last partition adds this to Σ total²/capacity, once the
+	// member has so many more.
 	cost := func(m int32, more int) float64 { return float64(2*(totals[m]+more)-1) / capacity(m) }
 
 	held := make([][]int32, p.Members)
@@ -145,9 +145,13 @@ func (p *Problem) shareUnknown(pools []pertopic.Pool, owner []int32) (changed bo
 		}
 
 		readers := pertopic.Readers(&p.Problem, pool.Members)
-		takers := slices.DeleteFunc(slices.Clone(readers), func(m int32) bool { return len(held[m]) > 0 })
-		slices.SortStableFunc(takers, func(a, b int32) int { return cmp.Compare(cost(a, 1), cost(b, 1)) })
-		for _, taker := range takers {
+		for {
+			taker := slices.MinFunc(readers, func(a, b int32) int {
+				return cmp.Or(len(held[a])-len(held[b]), cmp.Compare(cost(a, 1), cost(b, 1)))
+			})
+			if len(held[taker]) > 0 {
+				break
+			}
 			giver := slices.MaxFunc(readers, func(a, b int32) int {
 				return cmp.Or(len(held[a])-len(held[b]), cmp.Compare(cost(a, 0), cost(b, 0)))
 			})
@@ -165,7 +169,7 @@ func (p *Problem) shareUnknown(pools []pertopic.Pool, owner []int32) (changed bo
 				}
 				held[owner[i]] = append(held[owner[i]], i)
 			}
-			if len(held[taker]) == 0 { // the remaining takers have higher totals
+			if len(held[taker]) == 0 { // any other taker would cost more
 				break
 			}
 		}
