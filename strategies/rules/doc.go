@@ -139,7 +139,8 @@
 // If only a part of a topic is measured, the group leader gives the other
 // partitions the topic's mean; see [strategy.SignalEstimated]. The constraints
 // and spread treat that estimate as a missing signal, for those partitions
-// alone. The other rules read it.
+// alone. The other rules read it. Every rule reads the estimates of the load
+// signals, because only an owner can measure those.
 //
 // # Options
 //
