@@ -90,7 +90,8 @@ func (c *Config) measuresLoad() bool { return c.MeasureLoad || c.usesLoad }
 
 // checkSignals records whether any assignor uses a load signal, and refuses one
 // that needs a signal without a source. It ignores an assignor's panic. The
-// same panic occurs again when the member leads the group, and is reported then.
+// same panic occurs again when the member leads the group, and is reported
+// then.
 func (c *Config) checkSignals() (err error) {
 	// A signal that the application measures itself needs no load meter.
 	replaced := func(name string) bool {

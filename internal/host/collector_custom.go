@@ -98,9 +98,7 @@ func (c *Collector) measureCustom(
 func (c *Collector) lacks(ctx context.Context, signal string) bool {
 	c.mu.Lock()
 	assignor := c.assignor
-	group := &strategy.Group{
-		Name: assignor.group, Topics: slices.Clone(c.scope.Topics), Members: slices.Clone(c.scope.Members),
-	}
+	group := (&strategy.Group{Name: assignor.group, Topics: c.scope.Topics, Members: c.scope.Members}).Clone()
 	c.store.Apply(c.now(), group)
 	c.mu.Unlock()
 

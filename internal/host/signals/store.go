@@ -244,8 +244,8 @@ func (s *Store) PutTopics(now Time, signal string, values map[string][]float64) 
 }
 
 // PutMembers stores the values of members, ignoring those outside the scope,
-// which may have changed during the measurement. The error names invalid values,
-// or else missing members. The others are still stored.
+// which may have changed during the measurement. The error names invalid
+// values, or else missing members. The others are still stored.
 func (s *Store) PutMembers(now Time, signal string, values map[string]float64) error {
 	if !slices.Contains(s.scope.OfMembers, signal) {
 		return nil
