@@ -10,6 +10,7 @@ import (
 
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer"
+	"github.com/assignkit/assignkit/strategies/rules"
 	"github.com/assignkit/assignkit/strategies/sticky"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -114,6 +115,13 @@ func TestNewNamesEveryInvalidSetting(t *testing.T) {
 		"empty Sarama configuration": {
 			edit: func(c *consumer.Config) { c.Sarama = &sarama.Config{} },
 			want: []string{"Config.Sarama"},
+		},
+		"a signal without a source": {
+			edit: func(c *consumer.Config) {
+				policy, _ := rules.New(rules.Config{Name: "active", Spread: "partition.active"})
+				c.Assignors = []strategy.Assignor{policy}
+			},
+			want: []string{"needs the signal active", "Signals.Measure"},
 		},
 		"invalid signals": {
 			edit: func(c *consumer.Config) {

@@ -17,6 +17,7 @@ import (
 	"github.com/assignkit/assignkit/franzbalancer"
 	"github.com/assignkit/assignkit/internal/group/protocol"
 	"github.com/assignkit/assignkit/internal/testkit/tune"
+	"github.com/assignkit/assignkit/strategies/rules"
 	"github.com/assignkit/assignkit/strategies/sticky"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -123,6 +124,19 @@ func TestLeaderServesOurConsumer(t *testing.T) {
 	}
 	if len(got["refusing"].UserData) == 0 || got["warm"].UserData != nil {
 		t.Errorf("only user data blocks conversion, but members got %+v", got)
+	}
+}
+
+func TestNewRefusesRulesThatNeedASignalWithoutASource(t *testing.T) {
+	policy, err := rules.New(rules.Config{Name: "active", Spread: "partition.active"})
+	if err != nil {
+		t.Fatalf("rules.New() = %v, want no error", err)
+	}
+
+	_, err = franzbalancer.New(policy, franzbalancer.Options{})
+
+	if want := "needs the signal active"; err == nil || !strings.Contains(err.Error(), want) {
+		t.Errorf("New() = %v, want an error with %q", err, want)
 	}
 }
 

@@ -7,6 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/IBM/sarama"
+
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 	"github.com/assignkit/assignkit/strategies/sticky"
 	"github.com/assignkit/assignkit/strategy"
@@ -71,19 +73,69 @@ func TestOwnersKeepReadingWithoutTheSignalOfAConstraint(t *testing.T) {
 }
 
 func TestSpreadResumesAsSoonAsItsSignalReturns(t *testing.T) {
-	closed := sticky.ClassFunc(func(topic *strategy.Topic) []float64 { return topic.Signals["closed"] })
+	// The two partitions that the first member keeps turn out to share a class.
+	closed := sticky.ClassFunc(func(topic *strategy.Topic) []float64 {
+		if len(topic.Signals["closed"]) == 0 {
+			return nil
+		}
+		return []float64{0, 1, 1}
+	})
 	inBothWays(t, 3, func(r *rig) {
 		var up atomic.Bool
 		s := withClosed(with(strategy.WithSignals(sticky.Assignor{Spread: closed}, "closed")), &up)
-		s.Signals.HoldDown = -1 // which must not keep a member idle
+		s.Signals.HoldDown = -1 // which must not keep a class on one member
 		a := r.start("a", s)
 		r.await(assignment{"a": {0, 1, 2}}, a)
 		b := r.start("b", s)
-		r.await(assignment{"a": {0, 1, 2}, "b": nil}, a, b)
+		r.await(assignment{"a": {1, 2}, "b": {0}}, a, b)
 
 		up.Store(true)
 
-		r.await(assignment{"a": {0, 1}, "b": {2}}, a, b)
+		r.await(assignment{"a": {1}, "b": {0, 2}}, a, b)
+	})
+}
+
+func TestCooperativeGroupScalesOutWithoutTheSignalOfSpread(t *testing.T) {
+	closed := sticky.ClassFunc(func(topic *strategy.Topic) []float64 { return topic.Signals["closed"] })
+	inBothWays(t, 16, func(r *rig) {
+		s := with(strategy.WithSignals(sticky.Assignor{Spread: closed}, "closed"))
+		s = cooperatively(withClosed(s, new(atomic.Bool)))
+		apps := []*app{r.start("a", s)}
+		r.settle(apps...)
+
+		apps = append(apps, r.start("b", s), r.start("c", s), r.start("d", s))
+
+		embeddedtest.Eventually(r, "each member has four partitions", func() bool {
+			claims, _ := r.assignmentOf(apps)
+			return len(claims["a"]) == 4 && len(claims["b"]) == 4 && len(claims["c"]) == 4 && len(claims["d"]) == 4
+		})
+	})
+}
+
+// The mean of the listed values would admit the member to the new partition.
+func TestAddedPartitionWaitsUntilTheSourceListsIt(t *testing.T) {
+	inBothWays(t, 2, func(r *rig) {
+		var listed atomic.Int32
+		listed.Store(2)
+		s, leader := r.measured(r.newPolicy("partition.signals.size < 5").member("gold"))
+		sizes := func(context.Context, []strategy.Topic) (map[string][]float64, error) {
+			return map[string][]float64{r.name: []float64{1, 1, 9, 1}[:listed.Load()]}, nil
+		}
+		s.Signals = strategy.Signals{
+			Interval: 200 * time.Millisecond, Timeout: embeddedtest.Patience, MaxAge: time.Hour, HoldDown: -1,
+			Measure: []strategy.Signal{{Name: "size", Partitions: sizes}},
+		}
+		a := r.start("a", adjusted(s, func(c *sarama.Config) { c.Metadata.RefreshFrequency = 100 * time.Millisecond }))
+		r.await(assignment{"a": {0, 1}}, a)
+		admin, err := sarama.NewClusterAdmin(r.addrs, r.config())
+		r.must(err)
+		defer admin.Close()
+
+		r.must(admin.CreatePartitions(r.name, 4, nil, false))
+
+		leader.await("unassigned_partitions 2")
+		listed.Store(4)
+		r.await(assignment{"a": {0, 1, 3}}, a)
 	})
 }
 

@@ -2,11 +2,17 @@ package host_test
 
 import (
 	"context"
+	"fmt"
+	"os"
+	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"pgregory.net/rapid"
 
 	"github.com/assignkit/assignkit/internal/group/protocol"
 	"github.com/assignkit/assignkit/internal/group/rejoin"
@@ -30,7 +36,7 @@ func parseRules(t *testing.T, text string) *rules.Assignor {
 func measuring(measure ...strategy.Signal) host.Options {
 	options := quiet
 	options.Signals = &strategy.Signals{
-		Measure: measure, Interval: time.Second, Timeout: time.Second, MaxAge: 2 * time.Second, HoldDown: -1,
+		Measure: measure, Interval: time.Second, Timeout: time.Second, MaxAge: 2 * time.Second, HoldDown: time.Hour,
 	}
 	return options
 }
@@ -67,7 +73,7 @@ func TestMemberRefusesRulesThatNeedASignalWithoutASource(t *testing.T) {
 		} {
 			_, err := host.NewBlocking(measuring(), a)
 
-			if err == nil || !strings.Contains(err.Error(), signal) || !strings.Contains(err.Error(), "Signals.Measure") {
+			if got := fmt.Sprint(err); !strings.Contains(got, signal) || !strings.Contains(got, "Signals.Measure") {
 				t.Errorf("NewBlocking(%T, %s) = %v, want an error that names %s and the fix", a, text, err, signal)
 			}
 		}
@@ -128,7 +134,9 @@ func (optional) Inputs() []string { return []string{strategy.InputOptional + "si
 
 // The sources list the topic t, but neither the topic u nor any member.
 func TestLeftOutValuesFailOnlyIfThePolicyLacksThem(t *testing.T) {
-	noMembers := func(context.Context, []strategy.Member) (map[string]float64, error) { return map[string]float64{}, nil }
+	noMembers := func(context.Context, []strategy.Member) (map[string]float64, error) {
+		return map[string]float64{}, nil
+	}
 	sources := []strategy.Signal{ofTopics("size", "t"), ofTopics("active", "t"), {Name: "cpu", Members: noMembers}}
 	for name, c := range map[string]struct {
 		assignor strategy.Assignor // the default has the name as its rules
@@ -178,4 +186,75 @@ func TestLeftOutValuesFailOnlyIfThePolicyLacksThem(t *testing.T) {
 			}
 		})
 	}
+}
+
+// In the second round, the revoked partitions have no owner. The assignor alone
+// could then give one member those of several old owners.
+func TestCooperativeScaleOutGathersNoUnknownClass(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		unknown := sticky.ClassFunc(func(*strategy.Topic) []float64 { return nil })
+		h, err := newHost(strategy.Cooperative(sticky.Assignor{Spread: unknown}), host.Options{Logger: quiet.Logger})
+		if err != nil {
+			t.Fatalf("NewBlocking() = %v, want no error", err)
+		}
+		before := rapid.SliceOfN(rapid.IntRange(0, 2), 1, 30).Draw(t, "owners")
+		owned := make([][]int32, rapid.IntRange(4, 8).Draw(t, "members"))
+		for partition, m := range before {
+			owned[m] = append(owned[m], int32(partition))
+		}
+
+		for generation := range int32(2) {
+			var members []protocol.JoinMember
+			for m := range owned {
+				joining := member(strconv.Itoa(m), nil, "t")
+				joining.Decoded.Owned = []strategy.TopicPartitions{{Topic: "t", Partitions: owned[m]}}
+				joining.Decoded.Generation = generation
+				members = append(members, joining)
+			}
+			topic := strategy.Topic{Name: "t", Partitions: int32(len(before))}
+			r, err := h.Lead(t.Context(), request(h.Decode(members), topic))
+			if err != nil || len(r.Problems) > 0 || generation == 1 && r.Assignment.Withholds() {
+				t.Fatalf("Lead() = %+v, %v, want no problem, and no third round", r, err)
+			}
+			for m := range owned {
+				owned[m] = nil
+				for _, list := range r.Assignment.Members[strconv.Itoa(m)] {
+					owned[m] = list.Partitions
+				}
+			}
+		}
+
+		for m, partitions := range owned {
+			if slices.ContainsFunc(partitions, func(p int32) bool { return before[p] != before[partitions[0]] }) {
+				t.Errorf("member %d got %v, want partitions of one old owner", m, partitions)
+			}
+		}
+	})
+}
+
+func TestMemberRejectsAnEditThatNeedsASignalWithoutASource(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "rules.yaml")
+	write := func(text string) {
+		if err := os.WriteFile(path, []byte("name: test\n"+text), 0o600); err != nil {
+			t.Fatalf("WriteFile() = %v, want no error", err)
+		}
+	}
+	tune.Bubble(t, func(t *testing.T) {
+		write("spread: partition.number < 8")
+		policy, err := rules.Open(path, quiet.Logger)
+		if err != nil {
+			t.Fatalf("Open() = %v, want no error", err)
+		}
+		h, _ := newHost(policy, measuring())
+		defer h.Member.Stop()
+		h.Member.Attach(host.Client{Rebalance: func(int32, rejoin.Cause, string) {}})
+		before := assign(t, h).Version
+
+		write("spread: partition.active")
+		time.Sleep(time.Minute)
+
+		if got := assign(t, h); got.Version != before || got.AwaitsSignal() {
+			t.Errorf("got the policy %s, want the earlier one, %s", got.Version, before)
+		}
+	})
 }

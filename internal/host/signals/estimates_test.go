@@ -83,7 +83,8 @@ func withEstimate(g *strategy.Group, known int, value float64) *strategy.Group {
 func TestNoEstimateAffectsAConstraintOrAClass(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		isLarge := rapid.SampledFrom([]string{
-			"partition.signals.size > 2", "(partition.signals.size ?? 0) > 2", `number(partition.signals, "size", 5) > 2`,
+			"partition.signals.size > 2", "(partition.signals.size ?? 0) > 2",
+			`number(partition.signals, "size", 5) > 2`,
 			`"size" in partition.signals && partition.signals.size > 2`, `any(["size"], partition.signals[#] > 2)`,
 			"partition.lag > 2", "(partition.lag ?? 0) > 2", "partition.rate > 2", "partition.active",
 		}).Draw(t, "condition")
@@ -91,7 +92,8 @@ func TestNoEstimateAffectsAConstraintOrAClass(t *testing.T) {
 		together := newRules(t, rules.Config{Together: "(" + isLarge + ") ? -1 : partition.number"})
 		inGo := strategy.ConstraintsFunc(func(table *strategy.Table) strategy.Constraints {
 			sizes := table.Group.Topics[0].Signals["size"]
-			return strategy.Constraints{Eligible: func(m, i int) bool { return m == 0 || sizes != nil && sizes[i] <= 2 }}
+			isEligible := func(m, i int) bool { return m == 0 || sizes != nil && sizes[i] <= 2 }
+			return strategy.Constraints{Eligible: isEligible}
 		})
 		bySize := sticky.ClassFunc(func(topic *strategy.Topic) []float64 { return topic.Signals["size"] })
 		g, known := drawPartlyMeasured(t)

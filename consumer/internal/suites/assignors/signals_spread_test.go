@@ -20,7 +20,7 @@ func TestReturningSignalRestartsSpreadOnlyOnce(t *testing.T) {
 		cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 4})
 		slow := ordersSignal("mood", func(context.Context) ([]float64, error) {
 			time.Sleep(3 * time.Second)
-			return []float64{1, 1, 0, 0}, nil
+			return []float64{1, 0, 1, 0}, nil // without the signal, each member gets one whole class
 		})
 		mood := sticky.ClassFunc(func(topic *strategy.Topic) []float64 { return topic.Signals["mood"] })
 		cfg := signalConfig(cluster, strategy.WithSignals(sticky.Assignor{Spread: mood}, "mood"), slow)
@@ -40,8 +40,8 @@ func TestReturningSignalRestartsSpreadOnlyOnce(t *testing.T) {
 		start(t, "b", cfg, nil)
 		time.Sleep(5 * time.Minute)
 
-		if got := revocations.Load(); got != 2 {
-			t.Errorf("got %d revocations, want one for the join and one for the signal's return", got)
+		if got := revocations.Load(); got != 3 {
+			t.Errorf("got %d revocations, want one for the join, and one in each member for the signal's return", got)
 		}
 	})
 }
