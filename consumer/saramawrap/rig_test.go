@@ -106,7 +106,10 @@ func (r *rig) committed(partition int32) callbacks.Offset {
 func (r *rig) commit(partition int32, offset int64, metadata string) {
 	r.Helper()
 	offsets := map[int32]sarama.OffsetAndMetadata{partition: {Offset: offset, Metadata: metadata, LeaderEpoch: -1}}
-	_, err := embeddedtest.Admin(r, r.cluster).AlterConsumerGroupOffsets(r.name,
+	admin, err := sarama.NewClusterAdmin(r.addrs, r.config())
+	r.must(err)
+	defer admin.Close()
+	_, err = admin.AlterConsumerGroupOffsets(r.name,
 		map[string]map[int32]sarama.OffsetAndMetadata{r.name: offsets}, nil)
 	r.must(err)
 }

@@ -106,6 +106,12 @@ func TestCooperativeBridge(t *testing.T) {
 // joinCooperatively lets members from the constructor and with attachments join
 // in turn. None may lose its session, or gain a partition.
 func (r *rig) joinCooperatively() {
+	// An attachment would end its session to read the first records of a partition
+	// that has moved before its first commit.
+	for p := range int32(r.partitions) {
+		r.commit(p, 0, "")
+	}
+
 	var apps []*app
 	var before assignment
 	for i, name := range []string{"c", "b", "a"} {

@@ -10,8 +10,8 @@ import (
 )
 
 // Redpanda makes the coordinator of an embedded cluster respond to a restarted
-// static leader as Redpanda does. That leader is told that it leads, and gets the
-// list of members, although the group stays stable and ignores its assignment.
+// static leader as Redpanda does. The response names it as the leader, and lists
+// the members, although the group stays stable and ignores its assignment.
 //
 // The group's members must all be static, offer one protocol, and send their
 // requests through Edit. The zero value is ready to use.
