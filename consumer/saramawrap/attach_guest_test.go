@@ -183,3 +183,15 @@ func TestUnwrappedLeaderAppliesAnEditForUnreadPartitions(t *testing.T) {
 
 	r.settle(a)
 }
+
+func TestUnwrappedLeaderSendsNoGuestForPartitionsThatAreUnreadOnPurpose(t *testing.T) {
+	r := newRig(t, 3, 0)
+	const allowance = "'\nallow_unread: 'partition.number > 0" // the file has quotes around the whole text
+	p := r.newPolicy("partition.number == 0" + allowance)
+	l := r.newLibrary(p.member("gold"), false)
+	r.await(assignment{"a": {0}}, l.start("a", setup{}))
+
+	p.write("partition.number < 2" + allowance)
+
+	l.awaitLog("not wrapped")
+}

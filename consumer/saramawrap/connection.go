@@ -29,10 +29,10 @@ type connection struct {
 	current *sarama.Broker
 	// retired stays open until the next replacement, because Sarama's commits
 	// use it until a response tells them of the new coordinator.
-	retired *sarama.Broker
-	closed  bool
-	users   int  // the running calls of Consume and Close
-	idle    bool // there has been none for idleTime
+	retired  *sarama.Broker
+	closed   bool
+	users    int       // the running calls of Consume
+	lastUsed time.Time // when the last one has returned
 }
 
 // sharedMetrics is the client's registry. Closing a connection would unregister
@@ -81,36 +81,34 @@ func (c *connection) replaceLocked(next *sarama.Broker) {
 // closeSoon does not wait, because Close waits for a request that hangs.
 func closeSoon(broker *sarama.Broker) { go func() { _ = broker.Close() }() }
 
-// idleTime is how long the connection outlasts a call of Consume.
-const idleTime = 100 * time.Millisecond
-
-// use precedes a call of Consume or Close, and done follows it.
+// use precedes a call of Consume, and done follows it. After a pause between two
+// calls, use gives the connection up. A broker or a proxy may have closed it
+// meanwhile, and Sarama does not repeat a join that fails.
 func (c *connection) use() (done func()) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.idle { // Rejoin may have opened the connection since
-		c.dropLocked()
-	}
-	c.idle = false
+	c.dropIfIdleLocked(100 * time.Millisecond)
 	c.users++
 
 	return func() {
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		c.users--
-		time.AfterFunc(idleTime, c.dropIfIdle)
+		c.lastUsed = time.Now()
+
+		// The program may close only its client, which does not know this
+		// connection. Until the member expires, Close needs it in order to leave.
+		limit := c.config.Consumer.Group.Session.Timeout
+		time.AfterFunc(limit, func() {
+			c.mu.Lock()
+			defer c.mu.Unlock()
+			c.dropIfIdleLocked(limit)
+		})
 	}
 }
 
-// dropIfIdle gives the connection up between two calls of Consume. A broker or a
-// proxy may close it meanwhile, and Sarama does not repeat a join that fails.
-// The program may also close only its client, which does not know the
-// connection.
-func (c *connection) dropIfIdle() {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.idle = c.users == 0
-	if c.idle {
+func (c *connection) dropIfIdleLocked(limit time.Duration) {
+	if c.users == 0 && time.Since(c.lastUsed) >= limit {
 		c.dropLocked()
 	}
 }

@@ -116,7 +116,9 @@ func TestConnectionThatClosesBetweenSessionsCostsNoError(t *testing.T) {
 
 func TestClosingOnlyTheClientLeavesNoConnection(t *testing.T) {
 	r := newRig(t, 1, 1)
-	client, err := sarama.NewClient(r.addrs, r.config())
+	config := r.config()
+	config.Consumer.Group.Session.Timeout = shortSession
+	client, err := sarama.NewClient(r.addrs, config)
 	r.must(err)
 	open := func([]string, string, *sarama.Config) (sarama.ConsumerGroup, error) {
 		return saramawrap.Options{}.NewConsumerGroupFromClient(r.name, client)
@@ -133,6 +135,24 @@ func TestClosingOnlyTheClientLeavesNoConnection(t *testing.T) {
 		connected, _ := own.Connected()
 		return !connected
 	})
+}
+
+// The program's dialer or token provider may have ended with its context.
+func TestCloseLeavesWithoutANewConnection(t *testing.T) {
+	r := newRig(t, 1, 1)
+	var proxy *faultnet.Proxy
+	a := r.start("a", setup{once: true, adjust: func(c *sarama.Config) { proxy = faultnet.Through(c) }})
+	a.WaitRecords(1)
+	a.interrupt(nil)
+	r.must(a.Result())
+	proxy.SetOnDial(func(string) error { return errStore })
+	time.Sleep(300 * time.Millisecond) // the application's flush
+
+	r.must(a.group.Close())
+
+	if members := r.cluster.Fake().GroupInfo(r.name).Members; len(members) > 0 {
+		t.Errorf("the group has the members %v, want none", members)
+	}
 }
 
 func TestCooperativeGroupOnEventHubsIsRefusedWithTheCause(t *testing.T) {

@@ -24,6 +24,7 @@ import (
 	"github.com/assignkit/assignkit/internal/testkit/faultnet"
 	"github.com/assignkit/assignkit/internal/testkit/membertest"
 	"github.com/assignkit/assignkit/internal/testkit/tune"
+	"github.com/assignkit/assignkit/internal/wait"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -399,6 +400,36 @@ func TestFailedSyncAndANewCoordinatorAreNoLoss(t *testing.T) {
 
 func TestMemberWhoseRevokedClaimHangsLeaves(t *testing.T) {
 	asDynamicAndStatic(t, func(t *testing.T, instance string) { newRig(t, 2, 0).holdUpARevocation(instance) })
+}
+
+// Without a relay, the handler gets Sarama's whole buffer. It takes a record
+// after every second heartbeat, and so outlasts the rebalance timeout three times.
+func TestMemberWhoseRevokedClaimIsOnlySlowStays(t *testing.T) {
+	s := newSeating(t, "a", 160)
+	var beats, leaves atomic.Int32
+	slow := setup{unwatched: true, handle: func(session, message) {
+		due := beats.Load() + 2
+		wait.Until(t.Context(), func() bool { return beats.Load() >= due || leaves.Load() > 0 })
+	}}
+	slow.adjust = func(c *sarama.Config) { c.Consumer.Group.Rebalance.Timeout = 2 * time.Second }
+	a := s.join("a", through(slow, func(x *faultnet.Exchange) {
+		switch request := x.Request.(type) {
+		case *kmsg.HeartbeatRequest:
+			beats.Add(1)
+		case *kmsg.LeaveGroupRequest:
+			if strings.HasPrefix(request.MemberID, "a-") {
+				leaves.Add(1)
+			}
+		}
+	}))
+	a.WaitRecords(1)
+
+	s.change("-", a)
+
+	a.waitFor("cleanup")
+	if got := leaves.Load(); got > 0 {
+		t.Errorf("the member has left %d times, want never", got)
+	}
 }
 
 func (r *rig) holdUpARevocation(instance string) {

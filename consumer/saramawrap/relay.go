@@ -21,14 +21,13 @@ import (
 // receive a later one meanwhile, and mark it. Nor can the channel do without a
 // buffer, from which handlers collect their batches. So a relay has a channel
 // of its own, and keeps about twice as many records in it as the handler takes
-// in one window of time, or in one batch. If those would fill the channel, the
-// relay does no pacing at all, and blocks on the channel as Sarama does.
+// in one tick, or in one batch. If those would fill the channel, the relay does
+// no pacing at all, and blocks on the channel as Sarama does.
 
 const (
-	// relayWindow is for how long a relay counts the records that the handler
-	// takes. It counts only time in which the handler is behind.
-	relayWindow = 100 * time.Millisecond
-	// relayTick is how soon a relay looks again at a handler that it paces.
+	// relayTick is how soon a relay looks again at a handler that is behind.
+	// A longer tick would need more records in the channel, which a handler must
+	// work off even if it has just become slow.
 	relayTick = 10 * time.Millisecond
 	// leastRelayed keeps a record ready for the handler between two looks.
 	leastRelayed = 2
@@ -38,19 +37,32 @@ const (
 // is nil, the handler gets no record until that channel is closed. A relay costs
 // time for each record, so the handler gets Sarama's own claim unless it is
 // paused, an assignor uses signals, or a cooperative group has callbacks.
-func (all *assignors) handle(
+func (m *member) handle(
 	ctx context.Context, handler sarama.ConsumerGroupHandler, session sarama.ConsumerGroupSession,
 	claim sarama.ConsumerGroupClaim, resumed <-chan struct{},
 ) error {
+	messages := claim.Messages()
 	usesSignals := func(s *balance.Strategy) bool { return len(s.Host.Signals(nil)) > 0 }
-	if resumed == nil && !all.relays && !slices.ContainsFunc(all.list, usesSignals) {
-		return handler.ConsumeClaim(session, claim)
+	if resumed != nil || m.offered.relays || slices.ContainsFunc(m.offered.list, usesSignals) {
+		// The handler may return by itself, which must stop the relay too.
+		ctx, cancel := context.WithCancel(ctx)
+		defer cancel()
+		r := startRelay(ctx, claim, resumed)
+		claim, messages = r, r.messages
 	}
 
-	// The handler may return by itself, which must stop the relay too.
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	return handler.ConsumeClaim(session, startRelay(ctx, claim, resumed))
+	m.reading.Store(messages, true)
+	defer m.reading.Delete(messages)
+	return handler.ConsumeClaim(session, claim)
+}
+
+// workLeft returns how many claims the handler is reading, plus the records that
+// wait in their channels. Once the session has ended, that falls with progress.
+func (m *member) workLeft() (n int) {
+	for messages := range m.reading.Range {
+		n += 1 + len(messages.(<-chan *sarama.ConsumerMessage))
+	}
+	return n
 }
 
 // A relay is a claim that passes on the records of Sarama's claim, until ctx
@@ -62,9 +74,10 @@ type relay struct {
 	closing  func() chan *sarama.ConsumerMessage // returns one channel, which closes soon after the first call
 
 	// Only the relay's goroutine uses these fields.
-	limit  int           // of the records in messages
-	taken  int           // by the handler, in this window
-	waited time.Duration // for the handler, in this window
+	limit      int           // of the records in messages
+	taken      int           // by the handler, since the last count
+	waited     time.Duration // for the handler, since the last count
+	lastWaited time.Duration // between the last two counts
 }
 
 func startRelay(ctx context.Context, claim sarama.ConsumerGroupClaim, resumed <-chan struct{}) *relay {
@@ -108,9 +121,10 @@ func (r *relay) Messages() <-chan *sarama.ConsumerMessage {
 // pass sends a record once there is room. It reports false if ctx ends first.
 func (r *relay) pass(m *sarama.ConsumerMessage) bool {
 	// A channel cannot signal that it has fallen below the limit, so the relay
-	// looks. It looks less often the longer it waits, because hundreds of slow
-	// claims would otherwise keep a processor busy.
-	for waited := time.Duration(0); r.ctx.Err() == nil; {
+	// looks. It looks less often if it waits long twice in a row, because
+	// hundreds of slow claims would otherwise keep a processor busy. After one
+	// long write, the handler may soon need more than the channel has.
+	for r.ctx.Err() == nil {
 		waiting := len(r.messages)
 		if r.limit == cap(r.messages) {
 			r.taken++ // each record takes the place of another
@@ -124,9 +138,8 @@ func (r *relay) pass(m *sarama.ConsumerMessage) bool {
 			return r.block(m)
 		}
 
-		tick := min(max(relayTick, waited/10), relayWindow)
+		tick := min(max(relayTick, min(r.waited, r.lastWaited)/10), 10*relayTick)
 		time.Sleep(tick)
-		waited += tick
 		r.taken += waiting - len(r.messages)
 		r.adapt(tick)
 	}
@@ -145,19 +158,14 @@ func (r *relay) block(m *sarama.ConsumerMessage) bool {
 	}
 }
 
-// adapt follows each wait. The limit rises at once, but falls only at the end of
-// a window, and only by half. A window lasts until the handler has taken a
-// record, so that a long write does not make the next batch smaller.
+// adapt follows each wait, and sets the limit once the waits add up to a tick.
+// It also needs a record to be taken, so that a long write does not make the
+// next batch smaller. The limit falls slowly, because batches vary.
 func (r *relay) adapt(waited time.Duration) {
-	least := r.limit
 	r.waited += waited
-	ended := r.waited >= relayWindow && r.taken > 0
-	if ended {
-		least /= 2
-	}
-
-	r.limit = min(max(2*r.taken, least), cap(r.messages))
-	if ended {
+	if r.waited >= relayTick && r.taken > 0 {
+		r.limit = min(max(2*r.taken, r.limit*15/16), cap(r.messages))
+		r.lastWaited = r.waited
 		r.taken, r.waited = 0, 0
 	}
 }

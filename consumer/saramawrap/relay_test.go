@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"math"
 	"math/rand/v2"
 	"runtime"
 	"slices"
@@ -108,17 +107,33 @@ func recordsAfterTheEnd(t *testing.T, fast int64, pace time.Duration) (late int6
 	return late
 }
 
-// The paces are spread evenly over the orders of magnitude from 1 ms to 3 s.
 func TestRelayLeavesASlowHandlerLittleWork(t *testing.T) {
-	for seed := range uint64(tune.Cases(640)) {
+	for seed := range uint64(tune.Cases(320)) {
 		random := rand.New(rand.NewPCG(seed, 0))
-		fast := random.Int64N(2) * random.Int64N(2000)
-		pace := time.Duration(math.Pow(3000, random.Float64()) * float64(time.Millisecond))
+		fast, pace := random.Int64N(2)*random.Int64N(2000), time.Duration(20+random.IntN(2000))*time.Millisecond
 
-		got := recordsAfterTheEnd(t, fast, pace)
+		if got := recordsAfterTheEnd(t, fast, pace); got > 2 {
+			t.Errorf("seed %d: %d records came after the end, want at most 2", seed, got)
+		}
+	}
+}
 
-		if want := max(2, int64(400*time.Millisecond/pace)); got > want {
-			t.Errorf("seed %d: %d records of %v came after the end, want at most %d", seed, got, pace, want)
+// Such a handler takes several records within the relay's longest tick.
+func TestRelayDoesNotTakeABriskHandlerForABatchingOne(t *testing.T) {
+	for _, fast := range []int64{69, 129, 700} {
+		for pace := 20 * time.Millisecond; pace < 30*time.Millisecond; pace += 333 * time.Microsecond {
+			if got := recordsAfterTheEnd(t, fast, pace); got > 2 {
+				t.Errorf("fast for %d, then %v each: %d records came after the end, want at most 2", fast, pace, got)
+			}
+		}
+	}
+}
+
+// The handler must work those records off even if it becomes slow.
+func TestRelayHoldsLittleMoreThanTwoTicksOfWork(t *testing.T) {
+	for pace := 200 * time.Microsecond; pace < 20*time.Millisecond; pace += pace / 4 {
+		if got, want := recordsAfterTheEnd(t, 0, pace), 2+int64(20*time.Millisecond/pace); got > want {
+			t.Errorf("at %v each, %d records came after the end, want at most %d", pace, got, want)
 		}
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 	"sort"
+	"sync"
 	"time"
 
 	"github.com/assignkit/assignkit/callbacks"
@@ -31,7 +32,8 @@ type Record struct {
 }
 
 // A SearchFunc finds each partition's first record that is no older than since.
-// It returns those that it has found even with an error.
+// It returns those that it has found even with an error. It must be safe for
+// concurrent use.
 type SearchFunc func(
 	ctx context.Context, parts []strategy.TopicPartition, since time.Time,
 ) (map[strategy.TopicPartition]Record, error)
@@ -60,18 +62,35 @@ func Guess(
 		}
 	}
 
+	// Within a session, requests that queue together wait for the same idle fetch.
+	byTime := func(a, b strategy.TopicPartition) int { return firsts[a].Time.Compare(firsts[b].Time) }
+	var mu sync.Mutex
+	var deciding sync.WaitGroup
 	for topic, list := range byTopic {
-		// If a partition is added, so is each whose first record is later.
-		slices.SortFunc(list, func(a, b strategy.TopicPartition) int { return firsts[a].Time.Compare(firsts[b].Time) })
-		oldest := sort.Search(len(list), func(i int) bool {
-			missed, failure := hasMissed(ctx, topic, firsts[list[i]].Time, commits, search)
-			err = errors.Join(err, failure)
-			return missed
+		deciding.Go(func() {
+			var failures error
+			isAdded := func(i int) bool {
+				missed, failure := hasMissed(ctx, topic, firsts[list[i]].Time, commits, search)
+				failures = errors.Join(failures, failure)
+				return missed
+			}
+
+			// If a partition is added, so is each whose first record is later.
+			slices.SortFunc(list, byTime)
+			oldest := len(list)
+			if isAdded(oldest - 1) {
+				oldest = sort.Search(oldest-1, isAdded)
+			}
+
+			mu.Lock()
+			defer mu.Unlock()
+			err = errors.Join(err, failures)
+			for _, p := range list[oldest:] {
+				added[p] = firsts[p].Offset
+			}
 		})
-		for _, p := range list[oldest:] {
-			added[p] = firsts[p].Offset
-		}
 	}
+	deciding.Wait()
 
 	if err != nil && !errors.Is(ctx.Err(), context.Canceled) {
 		log.Warn("checking for newly created partitions failed; their first records may be skipped", "error", err)

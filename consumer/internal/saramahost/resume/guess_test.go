@@ -6,6 +6,7 @@ import (
 	"maps"
 	"math/rand/v2"
 	"slices"
+	"strconv"
 	"testing"
 	"time"
 
@@ -73,4 +74,35 @@ func TestGuessSkipsNoLaterRecordAndDeliversNoMuchOlderOne(t *testing.T) {
 			t.Fatalf("seed %d: Guess() = %v, want %v, as for each partition alone", seed, got, alone)
 		}
 	}
+}
+
+// Each search takes a second, as it does behind an idle fetch. Every topic has
+// a busy partition with a commit, and quiet ones with an old record.
+func TestGuessTakesTwoSearchesForAnyNumberOfOldPartitions(t *testing.T) {
+	tune.Bubble(t, func(t *testing.T) {
+		all, commits := logs{}, map[strategy.TopicPartition]callbacks.Offset{}
+		var open []strategy.TopicPartition
+		for i := range 600 {
+			p := strategy.TopicPartition{Topic: strconv.Itoa(i / 10), Partition: int32(i % 10)}
+			if p.Partition == 0 {
+				all[p], commits[p] = []time.Time{time.Now()}, callbacks.Offset{Offset: 1}
+				continue
+			}
+			all[p] = []time.Time{time.Now().Add(-24 * time.Hour)}
+			open = append(open, p)
+		}
+		slowly := func(
+			ctx context.Context, parts []strategy.TopicPartition, since time.Time,
+		) (map[strategy.TopicPartition]resume.Record, error) {
+			time.Sleep(time.Second)
+			return all.search(ctx, parts, since)
+		}
+		began := time.Now()
+
+		added := resume.Guess(t.Context(), open, commits, slowly, slog.New(slog.DiscardHandler))
+
+		if took := time.Since(began); len(added) > 0 || took != 2*time.Second {
+			t.Errorf("Guess() = %v after %v, want no partition after 2s", added, took)
+		}
+	})
 }
