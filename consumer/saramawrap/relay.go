@@ -125,16 +125,16 @@ func (r *relay) pass(m *sarama.ConsumerMessage) bool {
 	// hundreds of slow claims would otherwise keep a processor busy. After one
 	// long write, the handler may soon need more than the channel has.
 	for r.ctx.Err() == nil {
-		waiting := len(r.messages)
-		if r.limit == cap(r.messages) {
+		waiting, unpaced := len(r.messages), r.limit >= cap(r.messages)
+		if unpaced {
 			r.taken++ // each record takes the place of another
 		}
 
 		switch {
-		case waiting < r.limit:
+		case waiting < min(r.limit, cap(r.messages)):
 			r.messages <- m
 			return true
-		case r.limit == cap(r.messages):
+		case unpaced:
 			return r.block(m)
 		}
 
@@ -160,11 +160,12 @@ func (r *relay) block(m *sarama.ConsumerMessage) bool {
 
 // adapt follows each wait, and sets the limit once the waits add up to a tick.
 // It also needs a record to be taken, so that a long write does not make the
-// next batch smaller. The limit falls slowly, because batches vary.
+// next batch smaller. The limit falls slowly, and from above the channel's
+// capacity, so that a few small batches do not hold up the next large one.
 func (r *relay) adapt(waited time.Duration) {
 	r.waited += waited
 	if r.waited >= relayTick && r.taken > 0 {
-		r.limit = min(max(2*r.taken, r.limit*15/16), cap(r.messages))
+		r.limit = min(max(2*r.taken, r.limit*15/16), 2*cap(r.messages))
 		r.lastWaited = r.waited
 		r.taken, r.waited = 0, 0
 	}
