@@ -134,23 +134,23 @@ func TestSilentLeaderCostsOtherAddedPartitionsNoRecord(t *testing.T) {
 	a.expectRecords(records[:2]...)
 }
 
-// The member has no partition of the topic when it grows, so it must look the
-// partition up. Each lookup waits for an idle fetch of partition 0.
+// The search waits as it would behind an idle fetch. The real fetches are cut
+// short, because each of Sarama's own requests would wait for them too.
 func TestLongFetchCostsAnAddedPartitionNoRecord(t *testing.T) {
-	s := newSeating(t, "a", 0)
-	s.commit(0, 0, "")
-	records := s.grow(2)
-	s.owners.Store(new("a-"))
-	var fetches atomic.Int32
-	member := adjusted(withDefaults(true), func(c *sarama.Config) { c.Consumer.MaxWaitTime = 2500 * time.Millisecond })
-	a := s.join("a", through(member, func(x *faultnet.Exchange) {
-		if x.Request.Key() == kmsg.Fetch.Int16() {
-			fetches.Add(1)
+	r := newRig(t, 1, 0)
+	r.commit(0, 0, "")
+	records := r.grow(2)
+	const maxWait = 3 * time.Second
+	s := adjusted(withDefaults(true), func(c *sarama.Config) { c.Consumer.MaxWaitTime = maxWait })
+
+	a := r.start("a", through(s, func(x *faultnet.Exchange) {
+		if fetch, ok := x.Request.(*kmsg.FetchRequest); ok {
+			fetch.MaxWaitMillis = 20
+		}
+		if searched(x) >= 0 {
+			x.Wait(maxWait)
 		}
 	}))
-	embeddedtest.Eventually(t, "the member fetches", func() bool { return fetches.Load() > 0 })
-
-	s.change("aa", a)
 
 	a.expectRecords(records...)
 }
