@@ -40,7 +40,7 @@ func (a *Attachment) invite(leader callbacks.Event, reason string) {
 	}
 	client, err := newClient(m.brokers.seeds, &config)
 	if err == nil {
-		defer client.Close()
+		defer func() { _ = client.Close() }() // it fails only for a closed client
 		m.brokers.client = client
 		_, err = ask(context.Background(), m.brokers, send)
 	}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"reflect"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -92,7 +93,7 @@ func drawScaleOut(t *rapid.T) *strategy.Group {
 	mostCapacity := rapid.SampledFrom([]int32{1, 1, 4}).Draw(t, "most capacity")
 	for m := range old + rapid.IntRange(1, 5).Draw(t, "new members") {
 		capacity := rapid.Int32Range(1, mostCapacity).Draw(t, "capacity")
-		g.Members = append(g.Members, strategy.Member{ID: fmt.Sprint(m), Topics: names, Capacity: capacity})
+		g.Members = append(g.Members, strategy.Member{ID: strconv.Itoa(m), Topics: names, Capacity: capacity})
 	}
 
 	for i, name := range names {
@@ -168,7 +169,7 @@ func TestScaleOutWithoutClasses(t *testing.T) {
 			g.Topics = append(g.Topics, strategy.Topic{Name: names[topic], Partitions: c.partitions})
 		}
 		for m, capacity := range c.capacities {
-			g.Members = append(g.Members, strategy.Member{ID: fmt.Sprint(m), Topics: names, Capacity: capacity})
+			g.Members = append(g.Members, strategy.Member{ID: strconv.Itoa(m), Topics: names, Capacity: capacity})
 		}
 		a := sticky.Assignor{Spread: bySignal}
 		g.Members[0].Owned = assign(t, a, &strategy.Group{Topics: g.Topics, Members: g.Members[:1]}).Members["0"]

@@ -1,10 +1,10 @@
 package signals_test
 
 import (
-	"fmt"
 	"log/slog"
 	"reflect"
 	"slices"
+	"strconv"
 	"testing"
 	"time"
 
@@ -33,7 +33,7 @@ func drawPartlyMeasured(t *rapid.T) (g *strategy.Group, known int) {
 			}
 		}
 		g.Members = append(g.Members, strategy.Member{
-			ID: fmt.Sprint(m), Topics: []string{"t"}, Owned: []strategy.TopicPartitions{owned},
+			ID: strconv.Itoa(m), Topics: []string{"t"}, Owned: []strategy.TopicPartitions{owned},
 		})
 	}
 
