@@ -250,7 +250,7 @@ func (g *group) Rejoin(reason string) error {
 
 func (g *group) Pause(partitions map[string][]int32) {
 	if m := g.latest.Load(); m != nil {
-		m.sessions.PauseAdded(in(partitions))
+		m.sessions.PauseAdded(partitions)
 		m.sessions.Pause(in(partitions))
 	}
 }

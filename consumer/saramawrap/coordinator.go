@@ -29,28 +29,46 @@ type brokers struct {
 }
 
 // ask sends a request to the coordinator. After a broken connection or a
-// retriable error code, it looks the coordinator up again, and retries; see
-// [retry]. send must return a response's error code as a sarama.KError.
+// retriable error code, it looks the coordinator up again, and retries up to
+// Metadata.Retry.Max times, as Sarama does in its lookups. send must return a
+// response's error code as a sarama.KError.
+//
+// Sarama's requests cannot be cancelled, so the attempts run on another
+// goroutine. If ctx ends, ask returns at once, and the current attempt goes on.
 func ask[T any](ctx context.Context, b brokers, send func(*sarama.Broker) (T, error)) (T, error) {
-	return retry(ctx, b.client.Config(), func() (result T, repeat bool, err error) {
-		coordinator, done, err := b.connect()
-		if err != nil {
-			done()
-			return result, true, err
+	retries := b.client.Config().Metadata.Retry
+	attempts := task.Start(guard.ErrExited, func() (T, error) {
+		for left := retries.Max; ; left-- {
+			result, repeat, err := askOnce(b, send)
+			if !repeat || left <= 0 || !wait.Sleep(ctx, retries.Backoff) {
+				return result, err
+			}
 		}
-
-		result, err = send(coordinator)
-		done()
-		code, responded := errors.AsType[sarama.KError](err)
-		switch {
-		case err == nil, responded && !isRetriable(code):
-			return result, false, err
-		case !responded:
-			_ = coordinator.Close() // stop Sarama from reusing the broken connection
-		}
-		_ = b.client.RefreshCoordinator(b.group) // the next attempt shows whether it has worked
-		return result, true, err
 	})
+	if !attempts.Wait(ctx.Done()) {
+		return *new(T), context.Cause(ctx)
+	}
+	return attempts.Value, attempts.Err
+}
+
+func askOnce[T any](b brokers, send func(*sarama.Broker) (T, error)) (result T, repeat bool, _ error) {
+	coordinator, done, err := b.connect()
+	if err != nil {
+		done()
+		return result, true, err
+	}
+
+	result, err = send(coordinator)
+	done()
+	code, responded := errors.AsType[sarama.KError](err)
+	switch {
+	case err == nil, responded && !isRetriable(code):
+		return result, false, err
+	case !responded:
+		_ = coordinator.Close() // stop Sarama from reusing the broken connection
+	}
+	_ = b.client.RefreshCoordinator(b.group) // the next attempt shows whether it has worked
+	return result, true, err
 }
 
 // confirm returns nil if the member is in the group's current generation, and
@@ -253,26 +271,6 @@ func (b brokers) commit(
 }
 
 const noLeaderEpoch = -1
-
-// retry calls attempt until attempt asks for no repeat, or until it has
-// repeated the call Metadata.Retry.Max times. Sarama applies that limit to its
-// lookups, and other limits to its commits and joins. Sarama's requests cannot
-// be cancelled, so the attempts run on another goroutine. If ctx ends, retry
-// returns at once, and the current attempt goes on.
-func retry[T any](ctx context.Context, config *sarama.Config, attempt func() (_ T, repeat bool, _ error)) (T, error) {
-	attempts := task.Start(guard.ErrExited, func() (T, error) {
-		for left := config.Metadata.Retry.Max; ; left-- {
-			result, repeat, err := attempt()
-			if !repeat || left <= 0 || !wait.Sleep(ctx, config.Metadata.Retry.Backoff) {
-				return result, err
-			}
-		}
-	})
-	if !attempts.Wait(ctx.Done()) {
-		return *new(T), context.Cause(ctx)
-	}
-	return attempts.Value, attempts.Err
-}
 
 // minPause keeps a short Metadata.Retry.Backoff from causing a busy loop.
 const minPause = 50 * time.Millisecond

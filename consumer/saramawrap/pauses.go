@@ -3,8 +3,10 @@ package saramawrap
 import (
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/internal/partitionlist"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -14,60 +16,45 @@ import (
 // the partition is revoked. The zero value is ready to use. It is safe for
 // concurrent use.
 type pauses struct {
-	mu      sync.Mutex
-	adding  []strategy.TopicPartitions // those of a running OnAssign
-	resumed map[strategy.TopicPartition]chan struct{}
-}
-
-func (all *pauses) setAdding(parts []strategy.TopicPartitions) {
-	all.mu.Lock()
-	defer all.mu.Unlock()
-	all.adding = parts
+	adding  atomic.Pointer[[]strategy.TopicPartitions] // those of a running OnAssign, or nil
+	resumed sync.Map                                   // the channel of each paused partition; see of
 }
 
 // of returns a channel that is closed when a partition's pause ends, or nil if
 // it has no pause.
 func (all *pauses) of(p strategy.TopicPartition) <-chan struct{} {
-	all.mu.Lock()
-	defer all.mu.Unlock()
-	return all.resumed[p]
+	value, _ := all.resumed.Load(p)
+	resumed, _ := value.(chan struct{})
+	return resumed
 }
 
-func (all *pauses) pause(partitions map[string][]int32) {
-	all.mu.Lock()
-	defer all.mu.Unlock()
-	if all.resumed == nil {
-		all.resumed = map[strategy.TopicPartition]chan struct{}{}
-	}
-	for p := range callbacks.Each(all.adding) {
-		if slices.Contains(partitions[p.Topic], p.Partition) && all.resumed[p] == nil {
-			all.resumed[p] = make(chan struct{})
-		}
-	}
-}
-
-func (all *pauses) resume(selected func(strategy.TopicPartition) bool) {
-	all.mu.Lock()
-	defer all.mu.Unlock()
-	for p, resumed := range all.resumed {
-		if selected(p) {
-			close(resumed)
-			delete(all.resumed, p)
-		}
+func (all *pauses) end(p strategy.TopicPartition) {
+	if resumed, paused := all.resumed.LoadAndDelete(p); paused {
+		close(resumed.(chan struct{}))
 	}
 }
 
 func (g *group) Pause(partitions map[string][]int32) {
-	g.pauses.pause(partitions)
+	if adding := g.pauses.adding.Load(); adding != nil {
+		for p := range callbacks.Each(*adding) {
+			if slices.Contains(partitions[p.Topic], p.Partition) {
+				g.pauses.resumed.LoadOrStore(p, make(chan struct{}))
+			}
+		}
+	}
 	g.ConsumerGroup.Pause(partitions)
 }
 
 func (g *group) Resume(partitions map[string][]int32) {
-	g.pauses.resume(func(p strategy.TopicPartition) bool { return slices.Contains(partitions[p.Topic], p.Partition) })
+	for p := range callbacks.Each(partitionlist.FromMap(partitions)) {
+		g.pauses.end(p)
+	}
 	g.ConsumerGroup.Resume(partitions)
 }
 
 func (g *group) ResumeAll() {
-	g.pauses.resume(func(strategy.TopicPartition) bool { return true })
+	for p := range g.pauses.resumed.Range {
+		g.pauses.end(p.(strategy.TopicPartition))
+	}
 	g.ConsumerGroup.ResumeAll()
 }

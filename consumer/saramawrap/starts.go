@@ -202,11 +202,7 @@ func (o *ownership) refreshLeaders(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()
 	topics := slices.Collect(maps.Keys(o.session.Claims()))
-
-	// retry only puts the time limit on a call that takes no context.
-	_, _ = retry(ctx, o.config, func() (_ struct{}, repeat bool, _ error) {
-		return struct{}{}, false, o.brokers.client.RefreshMetadata(topics...)
-	})
+	_, _ = guard.Await(ctx, func() (any, error) { return nil, o.brokers.client.RefreshMetadata(topics...) })
 }
 
 // withLeaders removes the partitions that have no leader.

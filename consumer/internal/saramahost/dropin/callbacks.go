@@ -45,8 +45,8 @@ func (a *application) Assigned(ctx context.Context, assigned *callbacks.Assignme
 		TopicIDs: assigned.TopicIDs, ClusterID: assigned.ClusterID, ListOffsetsFunc: assigned.ListOffsetsFunc,
 	}
 
-	a.sessions.setAdding(assigned.Added)
-	defer a.sessions.setAdding(nil)
+	a.sessions.adding.Store(&assigned.Added)
+	defer a.sessions.adding.Store(nil)
 
 	a.failed = true // stays true if OnAssign panics
 	err := a.Callbacks.Assigned(ctx, own)

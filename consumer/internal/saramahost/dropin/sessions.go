@@ -31,6 +31,7 @@ package dropin
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -89,6 +90,8 @@ type Sessions struct {
 	commitsFailing         atomic.Bool           // the latest commit has failed
 	commitFailed           atomic.Bool           // any commit has failed
 
+	adding atomic.Pointer[[]strategy.TopicPartitions] // those of a running OnAssign, or nil
+
 	mu      sync.Mutex
 	bound   bool
 	ready   bool          // a session may begin
@@ -96,7 +99,6 @@ type Sessions struct {
 	id      Identity      // for the next session
 	session *groupSession // nil between sessions
 	feeds   map[strategy.TopicPartition]*feed
-	adding  []strategy.TopicPartitions // those of a running OnAssign
 	// assignedFor holds the topics of the last rebalance. After a change of
 	// topics, the next session waits until they match, or until resubscribeBy.
 	assignedFor   []string
@@ -204,21 +206,15 @@ func (s *Sessions) Pause(matches func(strategy.TopicPartition) bool) {
 	}
 }
 
-// PauseAdded pauses the matching partitions for which OnAssign is running.
-func (s *Sessions) PauseAdded(matches func(strategy.TopicPartition) bool) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for p := range callbacks.Each(s.adding) {
-		if matches(p) {
-			s.opts.Group.paused.Store(p, true)
+// PauseAdded pauses those of the partitions for which OnAssign is running.
+func (s *Sessions) PauseAdded(partitions map[string][]int32) {
+	if adding := s.adding.Load(); adding != nil {
+		for p := range callbacks.Each(*adding) {
+			if slices.Contains(partitions[p.Topic], p.Partition) {
+				s.opts.Group.paused.Store(p, true)
+			}
 		}
 	}
-}
-
-func (s *Sessions) setAdding(parts []strategy.TopicPartitions) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.adding = parts
 }
 
 // Resume resumes the matching partitions.
