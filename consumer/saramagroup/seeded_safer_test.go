@@ -59,12 +59,17 @@ func (s *seededScript) mayNeedNoLookup(r *seededRound) bool {
 func (h *seededHandler) mayNotDrain(handled int) bool { return handled == h.limit }
 
 // Row "With OffsetNewest": a later claim of a partition without a valid commit
-// may begin with records that Sarama skips. The handler ignores those.
+// may begin with records that Sarama skips. So may the first claim, if a lower
+// partition has a commit, because the partition can then look added. The handler
+// ignores those records.
 func (r *seededRun) mayStartEarlier(p seededPartition) bool {
 	offset, _ := r.cluster.committed(p)
+	mayLookAdded := offset < 0 && slices.ContainsFunc(r.partitionsOf(p.topic)[:p.id], func(lower seededPartition) bool {
+		return lower.commit >= 0
+	})
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return !r.has("oldest") && r.known[p] && (offset < 0 || p.outOfRange(offset))
+	return !r.has("oldest") && (r.known[p] || mayLookAdded) && (offset < 0 || p.outOfRange(offset))
 }
 
 // Row "Retention has passed a commit": the claim begins at the log's start,

@@ -68,10 +68,28 @@ func TestPartitionsOfUnknownClassMoveOnlyToAMemberWithoutTheirTopic(t *testing.T
 			t.Fatalf("metrics, Stopped, error = %+v, %q, %v, want a verdict only if every class is known (%v)",
 				m, answer.Stopped, err, !unknown)
 		}
-		if _, rounds, _ := settle(t, strategy.Cooperative(a), g); rounds > 2 {
-			t.Fatalf("settled in %d rounds, want at most 2", rounds)
+		if second := secondRound(t, strategy.Cooperative(a), g); len(second.Unassigned) > 0 {
+			t.Fatalf("the second round leaves %v unassigned, want no third round", second.Unassigned)
 		}
 	})
+}
+
+// secondRound shows the assignor for whom its first round has withheld
+// partitions, as a leader does. Otherwise it could break a tie in another way,
+// which may leave a member without a topic, and so let that member take a share.
+func secondRound(t tester, a strategy.Assignor, g *strategy.Group) strategy.Assignment {
+	first, next := assign(t, a, g), g.Clone()
+	for i := range next.Members {
+		m := &next.Members[i]
+		m.Owned, m.Generation = first.Members[m.ID], 100
+		for _, u := range first.Unassigned {
+			if u.For == m.ID {
+				expected := strategy.TopicPartitions{Topic: u.Topic, Partitions: []int32{u.Partition}}
+				m.Expecting = append(m.Expecting, expected)
+			}
+		}
+	}
+	return assign(t, a, next)
 }
 
 func keepsAnyOf(table *strategy.Table, answer *strategy.Assignment, topic int, member int32) bool {

@@ -188,8 +188,10 @@ var features = []feature{
 		},
 		external: map[string]externalTest{"Java": {"yes", fleetTests + "java_test.go", "testEdit"}},
 		test: func(c *cell) string {
-			c.start(c.rules("partition.number == 0"))
-			c.rules("true")
+			// Partitions that are unread by accident would get a rebalance anyway.
+			const intended = "'\nallow_unread: 'true"
+			c.start(c.rules("partition.number == 0" + intended))
+			c.rules("true" + intended)
 			return c.outcome(delayed, c.owns(byPolicy))
 		},
 	},
