@@ -15,7 +15,7 @@ import (
 	"github.com/assignkit/assignkit/internal/group/protocol"
 	"github.com/assignkit/assignkit/internal/group/rejoin"
 	"github.com/assignkit/assignkit/internal/host"
-	"github.com/assignkit/assignkit/strategy"
+	"github.com/assignkit/assignkit/internal/host/diagnose"
 )
 
 // errEcho makes Sarama send the user data of the member's own last assignment,
@@ -256,8 +256,7 @@ func (s *sharedStrategy) OnAssignment(a *sarama.ConsumerGroupMemberAssignment, g
 		s.attachment.roster.forgetBefore(generation)
 	}
 	s.attachment.synced(got)
-	isWaiting := func(u strategy.Unassigned) bool { return !u.Intended && u.Reason != strategy.ReasonWithheld }
-	if s.led != nil && (slices.ContainsFunc(s.led.Assignment.Unassigned, isWaiting) || s.led.AwaitsSignal()) {
+	if s.led != nil && (len(diagnose.Unintended(&s.led.Assignment)) > 0 || s.led.AwaitsSignal()) {
 		s.attachment.leader.Store(&callbacks.Event{Member: s.led.Group.Leader, Generation: generation})
 	}
 	s.attachment.offered.checkReplaced(a, s.led != nil)

@@ -23,16 +23,21 @@ type Unassigned struct {
 	Hint string
 }
 
-// UnassignedOf summarizes the partitions that an assignment of g leaves without
-// an owner, except those that await a second round or are meant to stay unread.
-// The hint names only the given suspects.
+// Unintended returns the partitions that an assignment leaves without an owner,
+// except those that await a second round or are meant to stay unread.
+func Unintended(a *strategy.Assignment) []strategy.Unassigned {
+	return slices.DeleteFunc(slices.Clone(a.Unassigned), func(u strategy.Unassigned) bool {
+		return u.Intended || u.Reason == strategy.ReasonWithheld
+	})
+}
+
+// UnassignedOf summarizes the [Unintended] partitions of an assignment of g. The
+// hint names only the given suspects.
 func UnassignedOf(g *strategy.Group, a *strategy.Assignment, suspects Suspects) Unassigned {
 	u := Unassigned{Reasons: map[strategy.Reason]int{}}
-	for _, p := range a.Unassigned {
-		if p.Reason != strategy.ReasonWithheld && !p.Intended {
-			u.Partitions = append(u.Partitions, strategy.TopicPartition{Topic: p.Topic, Partition: p.Partition})
-			u.Reasons[p.Reason]++
-		}
+	for _, p := range Unintended(a) {
+		u.Partitions = append(u.Partitions, strategy.TopicPartition{Topic: p.Topic, Partition: p.Partition})
+		u.Reasons[p.Reason]++
 	}
 	slices.SortFunc(u.Partitions, strategy.TopicPartition.Compare)
 

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/assignkit/assignkit/internal/host/diagnose"
 	"github.com/assignkit/assignkit/internal/host/round"
 	"github.com/assignkit/assignkit/internal/partitionlist"
 	"github.com/assignkit/assignkit/internal/wait"
@@ -87,7 +88,7 @@ func (w *Watch) applyEdit(dry *dryRun, d *round.Decision) {
 	case moves > 0:
 		log.Info("the new policy moves partitions; rebalancing", "count", moves)
 		dry.lead.Rebalance(fmt.Sprintf("policy %s moves %d partitions", d.Version, moves))
-	case len(unintended(&d.Assignment)) != len(unintended(&was.Assignment)):
+	case len(diagnose.Unintended(&d.Assignment)) != len(diagnose.Unintended(&was.Assignment)):
 		// Only a rebalance updates the reported number of unread partitions.
 		log.Info("the new policy changes which partitions may stay unread; rebalancing")
 		dry.lead.Rebalance(fmt.Sprintf("policy %s replaces %s", d.Version, dry.decided))

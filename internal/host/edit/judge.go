@@ -99,7 +99,7 @@ func (dr *dryRun) judgePart(ctx context.Context, r *round.Round, edited version,
 	// A rollback, which restores the version accepted before this one, may drop
 	// any partition, so that an edit can always be undone.
 	earlier, droppedBefore := errors.AsType[dropError](dr.rejected[changed.name])
-	dropsNothing := len(unintended(&decision.Assignment)) == 0 && !droppedBefore
+	dropsNothing := len(diagnose.Unintended(&decision.Assignment)) == 0 && !droppedBefore
 	isRollback := changed.name == old.replaced && !old.forced
 	if dropsNothing || isRollback {
 		return decision, nil
@@ -188,7 +188,7 @@ func (p *part) dropError(err error, dropped []strategy.Unassigned) error {
 // read, and that its assignment a leaves unread without meaning to. read takes
 // a partition's number in t.
 func Dropped(t *strategy.Table, a *strategy.Assignment, read func(int) bool) []strategy.Unassigned {
-	dropped := slices.DeleteFunc(unintended(a), func(u strategy.Unassigned) bool {
+	dropped := slices.DeleteFunc(diagnose.Unintended(a), func(u strategy.Unassigned) bool {
 		i := handover.PartitionNumber(t, strategy.TopicPartition{Topic: u.Topic, Partition: u.Partition})
 		return i < 0 || !read(i)
 	})
@@ -206,14 +206,6 @@ func Dropped(t *strategy.Table, a *strategy.Assignment, read func(int) bool) []s
 		return dropped
 	}
 	return slices.DeleteFunc(dropped, func(u strategy.Unassigned) bool { return u.Reason == strategy.ReasonLimit })
-}
-
-// unintended returns the partitions that a leaves without an owner, unless the
-// policy means to.
-func unintended(a *strategy.Assignment) []strategy.Unassigned {
-	return slices.DeleteFunc(slices.Clone(a.Unassigned), func(u strategy.Unassigned) bool {
-		return u.Intended || u.Reason == strategy.ReasonWithheld
-	})
 }
 
 // unreadError returns an error that lists the partitions, or nil if there are

@@ -284,7 +284,8 @@ func (w *Watch) Assigned(l *Lead) {
 func (w *Watch) recordLocked(d *round.Decision) {
 	w.failures = d.Failures
 	isDraining := func(u strategy.Unassigned) bool { return u.Reason == strategy.ReasonDraining }
-	w.unread = unreadError("leaves", d, slices.DeleteFunc(unintended(&d.Assignment), isDraining), diagnose.Suspects{})
+	unread := slices.DeleteFunc(diagnose.Unintended(&d.Assignment), isDraining)
+	w.unread = unreadError("leaves", d, unread, diagnose.Suspects{})
 }
 
 // Measured says that the signals have new values.
